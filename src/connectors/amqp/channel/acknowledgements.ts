@@ -1,5 +1,8 @@
 import { realTime } from '../../../base/clock.js';
 import type { Delivery } from '../../../core/queue-types.js';
+import { hasLengthLimit } from '../../../core/queue-state.js';
+import { AMQP_LIMITS } from '../config.js';
+import { isRemote } from './remote-queue.js';
 import { refusedPermission } from '../access/permissions.js';
 import type { Queue } from '../model/types.js';
 import { ReplyError } from '../wire/reply.js';
@@ -123,8 +126,22 @@ export class Acknowledgements {
       return;
     }
     if (how === 'ack') this.#countAck(unacked);
-    this.#pass(unacked, how, true);
     this.#settled(unacked);
+    if (how === 'reject') this.#creditAhead(unacked);
+    this.#pass(unacked, how, true);
+  }
+
+  /**
+   * Sends the credit that a rejection frees ahead of that rejection. A queue on another node cannot ask for pending credit, and would
+   * have no room for a dead letter that returns to it.
+   */
+  #creditAhead({ queue, consumer }: Unacked): void {
+    const { host } = this.#channel;
+    if (consumer === undefined || !isRemote(host, queue) || !hasLengthLimit(host.broker, queue.channel))
+      return;
+    // The credit must not overtake earlier requeues.
+    host.flushSettlements();
+    if (host.bufferedBytes <= AMQP_LIMITS.socketBufferBytes) consumer.channel.refillCredit(consumer);
   }
 
   #countAck({ queue }: Unacked): void {
@@ -249,9 +266,10 @@ export class Acknowledgements {
    */
   committed(settlements: readonly HeldSettlement[]): void {
     for (const { unacked, how } of settlements) {
+      this.#settled(unacked);
+      if (how === 'reject') this.#creditAhead(unacked);
       if (how === 'ack') this.#countAck(unacked);
       else this.#pass(unacked, how, true);
-      this.#settled(unacked);
     }
   }
 

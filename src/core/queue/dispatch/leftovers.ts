@@ -8,7 +8,7 @@ import { stillFinished, type Finished } from '../state/pauses.js';
 import type { PostponedQueues } from './postponed-queues.js';
 
 /** More than a send can add. What has piled up during a pause can take several turns. */
-const CHECKED_AT_ONCE_MAX = 20_000;
+const UNSLICED_EXPIRIES = 20_000;
 
 /** Whether the queue has messages that may have to leave once its dispatch has finished. */
 export function hasLeftovers(queue: GroupedQueue): boolean {
@@ -62,7 +62,7 @@ export class Leftovers {
     let count = 0;
     for (const slot of landed) {
       if (count++ === size) break;
-      if (count > CHECKED_AT_ONCE_MAX && this.#postponed.postpones(queue)) return false;
+      if (count > UNSLICED_EXPIRIES && this.#postponed.postpones(queue)) return false;
       landed.delete(slot);
       const member = table.state(slot) === State.ready ? store.byId.get(table.queue(slot)) : undefined;
       if (member?.groupedQueue !== queue) continue;

@@ -1,0 +1,15 @@
+import { afterAll, beforeAll } from 'vitest';
+import { startLocalNode, type LocalNode } from '../../support/cluster/amqp-nodes.js';
+import { waitingConsumerCases } from './waiting-consumer-cases.js';
+
+let node: LocalNode;
+beforeAll(async () => {
+  node = await startLocalNode({});
+});
+afterAll(() => node.stop(0));
+
+waitingConsumerCases(() => ({
+  publisher: node.port('amqp'),
+  consumer: node.port('amqp'),
+  stomp: node.port('stomp'),
+}));
