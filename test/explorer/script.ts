@@ -99,7 +99,10 @@ export interface Resource extends Settings {
   readonly name: string;
 }
 
-/** `expire` lets the lease run out, and `hold` leaves it open. `close` and `cut` end the client, cleanly or not, while it holds the message. */
+/**
+ * `expire` lets the lease run out, and `hold` leaves it open. `close` and `cut` end the client, cleanly or not, while it holds the message.
+ * With `overstay`, an AMQP consumer holds it beyond its consumer timeout.
+ */
 export type Outcome =
   | 'ack'
   | 'release'
@@ -110,6 +113,7 @@ export type Outcome =
   | 'expire'
   | 'hold'
   | 'postpone'
+  | 'overstay'
   | 'close'
   | 'cut';
 

@@ -1,6 +1,6 @@
 /* AMQP 0-9-1, AMQP 1.0 and STOMP, which reach the same queues and exchanges. */
 import rhea from 'rhea';
-import { amqp, type AmqpDelivery } from '../../rig/clients/amqp.js';
+import { amqp, decode as decodeAmqpMessage, type AmqpDelivery } from '../../rig/clients/amqp.js';
 import type { Peer } from '../../rig/clients/amqp10-peer.js';
 import { amqp10 } from '../../rig/clients/amqp10.js';
 import type { Consumer, Delivery, Client as RigClient } from '../../rig/clients/client.js';
@@ -13,6 +13,8 @@ import type { World } from '../world/world.js';
 import { answer, type Client, type Receiving } from './client.js';
 import { decode, encode, fromRheaValue } from './messages.js';
 import { ALL, takeFromLog, translate } from './translate.js';
+
+const CONSUMER_TIMEOUT_MS = 100;
 
 const ADDRESSES = {
   nameOf(name: string): string {
@@ -60,8 +62,31 @@ function decodeAmqp(delivery: Delivery): Received {
   };
 }
 
+const plain = translate({ ...ADDRESSES, protocol: amqp, consume, decode: decodeAmqp });
+
+/** Starts a consumer that settles nothing. The consumer timeout runs on real time, so it is short. */
+export async function startIdleConsumer(world: World, queue: string, timeoutMs: number) {
+  const { channel } = await world.connect(amqp);
+  const consumer = { deliveries: [] as Delivery[], isCancelled: false };
+  await channel.consume(
+    queue,
+    (raw) => (raw ? consumer.deliveries.push(decodeAmqpMessage(raw)) : (consumer.isCancelled = true)),
+    { arguments: { 'x-consumer-timeout': timeoutMs } },
+  );
+  return consumer;
+}
+
+/** The connection stays open, so only the timeout returns the messages. */
+async function overstay(world: World, { from, received }: Receiving): Promise<void> {
+  const consumer = await startIdleConsumer(world, from.name, CONSUMER_TIMEOUT_MS);
+  await world.until('the consumer timeout', () => consumer.isCancelled);
+  received.push(...consumer.deliveries.map(decodeAmqp));
+}
+
 export const amqpClient: Client = {
-  ...translate({ ...ADDRESSES, protocol: amqp, consume, decode: decodeAmqp }),
+  send: plain.send,
+  receive: (world, receiving) =>
+    (receiving.outcomes.includes('overstay') ? overstay : plain.receive)(world, receiving),
   read: (world, { name }) =>
     world.use(amqp, async (client) => {
       const { messageCount } = await client.channel.checkQueue(name);

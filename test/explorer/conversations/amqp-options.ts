@@ -1,5 +1,6 @@
 /* The options of RabbitMQ's resources and channels that the model does not have. */
 import { amqp } from '../../rig/clients/amqp.js';
+import { isSince } from '../model/rabbitmq.js';
 import { declare, holds } from './amqp.js';
 import { bodies, check, fields, messages, setting, words, type Conversation, type Talk } from './talk.js';
 
@@ -77,7 +78,8 @@ async function consumerTimeouts(t: Talk): Promise<void> {
   t.atEnd(() => t.world.broker.manage('DELETE', `/policies/%2F/${t.name}`));
   for (const [suffix, table] of Object.entries({ policy: {}, own: { 'x-consumer-timeout': 50 } })) {
     const name = `${t.name}-${suffix}`;
-    await t.define('amqp-queue', { name, arguments: table });
+    const type = isSince(t.world.model, 4.3) ? 'quorum' : 'classic';
+    await t.define('amqp-queue', { name, arguments: { 'x-queue-type': type, ...table } });
     await client.send(name, messages('a'));
     const got: unknown[] = [];
     await client.channel.consume(name, (one) => got.push(one));

@@ -20,6 +20,7 @@ import { SERVICE_BUS } from './service-bus.js';
 import { STALE } from './stale.js';
 import { STOMP } from './stomp.js';
 import { check, Talk, type Conversation } from './talk.js';
+import { VERSIONS } from './versions.js';
 import { VOLUME } from './volume.js';
 
 export const CONVERSATIONS: Readonly<Record<string, readonly Conversation[]>> = {
@@ -38,6 +39,7 @@ export const CONVERSATIONS: Readonly<Record<string, readonly Conversation[]>> = 
   servicebus: SERVICE_BUS,
   stale: STALE,
   stomp: STOMP,
+  versions: VERSIONS,
   volume: VOLUME,
 };
 

@@ -17,7 +17,7 @@ const CLUSTER_SYSTEMS_PER_RESTART = 6;
 /** What these steps leave behind is lost more easily than a message. */
 const SUBTLE_STEPS = /^(?!create|send|advance|foresee|select)/;
 /** These need the clock to themselves, have their own restart, or are too large. */
-const UNSHARED_SHAPES = /^(states|everyEnd|conversations|busyStop)/;
+const UNSHARED_SHAPES = /^(states|everyEnd|conversations|busyStop|versions)/;
 
 export function hasRestarts(seed: number): boolean {
   return (seed + 1) % SEEDS_PER_ROUND === 0;
@@ -94,11 +94,15 @@ function redeclaration(b: Builder): Step {
 
 export function compose(
   random: Random,
-  head: Setup & { readonly seed: number },
+  chosen: Setup & { readonly seed: number },
   faults: readonly KnownFault[],
 ): Script {
   const counters: Counters = { names: 0, messages: 0 };
-  const shapes = shapesOf(head.seed, head.isCluster);
+  const shapes = shapesOf(chosen.seed, chosen.isCluster);
+  const head = {
+    ...chosen,
+    settings: shapes.reduce((all, { settings }) => ({ ...all, ...settings }), { ...chosen.settings }),
+  };
   const systems = shapes.map((shape) => {
     const plan = new Plan(head, faults);
     const builder = new Builder(random, plan, counters);

@@ -129,7 +129,9 @@ export function generateMessage(dice: Dice, addressed: Addressed): Message {
     ...Object.fromEntries(
       fields.filter((one) => one !== 'id').map((one) => [one, dice.maybe(...PROPERTY_VALUES[one])]),
     ),
-    ...(target.type === 'priority' && { priority: dice.pick([undefined, ...PROPERTY_VALUES.priority]) }),
+    ...((target.type === 'priority' || (target.type === 'quorum' && fields.includes('priority'))) && {
+      priority: dice.pick([undefined, ...PROPERTY_VALUES.priority]),
+    }),
     isTransient: via === 'amqp' && kind.protocol === 'amqp' ? dice.maybe(true, undefined) : undefined,
     isRetained: protocol === 'mqtt' ? dice.maybe(true, undefined) : undefined,
     ...(isTimed && { [dice.pick(timers)]: dice.pick(DURATIONS) }),

@@ -1,12 +1,27 @@
 import { Arbitrary, Stream, Value, type Random } from 'fast-check';
 import { shorter, withoutOneField } from '../../support/harness/scripts.js';
 import type { KnownFault } from '../known-faults.js';
+import { VERSION_SETTING } from '../model/rabbitmq.js';
 import type { Message, Script, Send, Step } from '../script.js';
 import { compose } from './compose.js';
 import { Plan } from './plan.js';
 
 /** Neighbouring seeds agree on the broker's settings, so that they can share one. */
 export const SEEDS_PER_SETUP = 24;
+/** The version of RabbitMQ in consecutive setups. Their number is prime, so each version meets all other settings. */
+const VERSIONS = [
+  undefined,
+  '4.3',
+  '4.0',
+  undefined,
+  '3.13',
+  '4.4',
+  undefined,
+  '4.2',
+  undefined,
+  '4.1',
+  '4.3',
+];
 
 function* simplerMessages(message: Message): Generator<Message> {
   yield* withoutOneField(message, ['body']);
@@ -76,12 +91,14 @@ export class Scripts extends Arbitrary<Script> {
   constructor(seed: number, isCluster: boolean, faults: readonly KnownFault[]) {
     super();
     const setup = Math.floor(seed / SEEDS_PER_SETUP);
+    const version = VERSIONS[setup % VERSIONS.length];
     this.#head = {
       seed,
       isCluster,
       hasBridge: setup % 2 === 1,
       isTraced: !isCluster && setup % 3 === 1,
       isTight: setup % 5 >= 3,
+      settings: version === undefined ? {} : { [VERSION_SETTING]: version },
     };
     this.#faults = faults;
   }

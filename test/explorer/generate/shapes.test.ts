@@ -4,6 +4,7 @@ import { beforeAll, expect, it } from 'vitest';
 import { findAttribute, type Copy } from '../model/copy.js';
 import { KINDS } from '../model/kinds/index.js';
 import { kindName, Model } from '../model/model.js';
+import { isExpired } from '../model/rabbitmq.js';
 import { BYTE_ORDER_MARK } from '../model/routes/filter.js';
 import { predict } from '../model/steps.js';
 import type { Script, Step } from '../script.js';
@@ -119,6 +120,37 @@ const WITNESSES: readonly (readonly [shape: string, what: string, Witness])[] = 
       model.all().some((self) => model.copies(self).some((one) => one.hops > 0 && one.ttlMinutes)),
   ],
   ['conversion encode', 'encodes a body', gets((one) => one.unencoded && one.unencoded.body !== one.body)],
+  [
+    'versions 3.13',
+    'passes over an alternate exchange',
+    (_got, step, model) =>
+      step.do === 'send' &&
+      kindName(step.to) === 'amqp-exchange' &&
+      step.messages.length === 2 &&
+      model.all('amqp-queue').flatMap((one) => model.copies(one)).length === 1,
+  ],
+  [
+    'versions 4.0',
+    'gives a turn to the oldest message',
+    (got) => got.some((one) => one.priority === '1' && one.rank === 2),
+  ],
+  ['versions 4.2', 'reaches the default delivery limit', gets(({ deliveries }) => deliveries === 20)],
+  [
+    'versions 4.2',
+    'keeps an expired message behind a live one',
+    (_got, _step, model) =>
+      model.all().some((self) => model.copies(self).some((one) => isExpired(one, model))),
+  ],
+  [
+    'versions 4.3',
+    'counts no nack',
+    gets(({ deliveries, lane }) => deliveries === 0 && lane?.match(/release/g)?.length === 2),
+  ],
+  [
+    'versions 4.4',
+    'takes the highest priority first',
+    (got) => got.length > 1 && got.every((one) => Number(one.priority) > 4),
+  ],
   ['circle queue', 'reaches the limit on hops', gets(({ hops }) => hops === 17)],
 ];
 

@@ -166,18 +166,23 @@ export function unordered(copy: Copy): Copy {
   return { ...copy, lane: undefined, rank: undefined };
 }
 
+/** Whether a receiver must get `a` before `b`, which are among `copies`. */
+export function precedes(a: Copy, b: Copy, copies: readonly Copy[]): boolean {
+  return (
+    a.rank! < b.rank! || (a.lane !== undefined && a.lane === b.lane && copies.indexOf(a) < copies.indexOf(b))
+  );
+}
+
 /** The first messages that a receiver gets, or all. */
 export function firstOf(copies: readonly Copy[], count = Infinity): Copy[] {
   if (count >= copies.length) return [...copies];
-  const precedes = (a: Copy, b: Copy): boolean =>
-    a.rank! < b.rank! || (a.lane !== undefined && a.lane === b.lane && copies.indexOf(a) < copies.indexOf(b));
   const first = copies.filter(
-    (one) => copies.filter((other) => precedes(one, other)).length >= copies.length - count,
+    (one) => copies.filter((other) => precedes(one, other, copies)).length >= copies.length - count,
   );
   const rest = copies.filter((one) => !first.includes(one));
   assume(
     first.length === count &&
-      first.every((one) => rest.every((other) => precedes(one, other))) &&
+      first.every((one) => rest.every((other) => precedes(one, other, copies))) &&
       !copies.some((one) => one.mayRepeat === true || one.isOptional),
     'the first messages are known',
   );

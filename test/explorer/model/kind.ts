@@ -46,7 +46,7 @@ export interface KindOf<Model> {
   /** A client's message was refused. */
   onRefused?(self: Resource, copy: Copy, model: Model): void;
   /** Higher priorities are delivered first, and equal ones in the order of their arrival. Undefined: only lanes have an order. */
-  priorityOf?(self: Resource, copy: Copy): number | undefined;
+  priorityOf?(self: Resource, copy: Copy, model: Model): number | undefined;
   /** Calls `assume` for what must hold after every step. */
   check?(self: Resource, model: Model): void;
   /** Whether a queue passes all its messages on, so that no client can receive from it. */

@@ -194,7 +194,7 @@ export class Model {
       this.during !== 'jump' || (delay === undefined && ttl === Infinity),
       'no timer starts during a jump',
     );
-    const priority = delay === undefined ? kind.priorityOf?.(self, copy) : undefined;
+    const priority = delay === undefined ? kind.priorityOf?.(self, copy, this) : undefined;
     this.copies(self).push({
       ...(delay === undefined ? copy : unordered(copy)),
       delayMinutes: undefined,

@@ -15,6 +15,14 @@ import { assume, firstOf, MIB, unordered, type Copy } from './copy.js';
 import { RETRY_MINUTES_MAX } from './kinds/amqp-definitions.js';
 import { groupOf, isOverLimit } from './kinds/amqp.js';
 import { kindName, type Model } from './model.js';
+import {
+  deliveryLimitOf,
+  expireAtHead,
+  hasConsumerTimeout,
+  isExpired,
+  isReturn,
+  requeued,
+} from './rabbitmq.js';
 import { deliveredTo } from './views.js';
 
 const LEASE_MINUTES = 5;
@@ -34,9 +42,10 @@ function placed(model: Model, queue: Resource, copy: Copy, { outcome, via }: Set
   const { protocol } = model.kind(queue.name);
   if (queue.isGrouped) return copy;
   if (via === undefined || ABILITIES[via].protocol !== protocol) return unordered(copy);
+  if (kindName(queue.name) === 'amqp-queue') return requeued(queue, copy, outcome, model);
   // KubeMQ's nack moves a message to the tail.
   if (via === 'native' && outcome === 'release') return { ...unordered(copy), rank: model.step };
-  return /^(amqp-queue|servicebus-(queue|subscription)|mqtt-session)$/.test(kindName(queue.name))
+  return /^(servicebus-(queue|subscription)|mqtt-session)$/.test(kindName(queue.name))
     ? copy
     : unordered(copy);
 }
@@ -68,10 +77,9 @@ function settle(model: Model, queue: Resource, copy: Copy, settlement: Settlemen
     copy.deliveries !== undefined || !(queue.maxDeliveries ?? retryMinutes),
     'the number of deliveries is known',
   );
-  // With delayed retries, basic.nack is no failed delivery.
-  const cause = retryMinutes && via === 'amqp' && outcome === 'release' ? 'returned' : 'failed';
+  const cause = isReturn(queue, via, outcome, model) ? 'returned' : 'failed';
   const deliveries = copy.deliveries === undefined ? undefined : copy.deliveries + Number(cause === 'failed');
-  const isSpent = (deliveries ?? 0) >= (queue.maxDeliveries ?? Infinity);
+  const isSpent = (deliveries ?? 0) >= deliveryLimitOf(queue, model);
   if (isSpent && model.kind(queue.name).isLimitSuspended?.(queue, model) !== true) {
     model.deadLetter(queue, copy, 'deliveries');
     return;
@@ -124,9 +132,18 @@ export function receive(model: Model, { from, via, outcomes, count }: Step<'rece
   assume(blocked.length === 0 || model.copies(queue).every(({ hops }) => hops === 0), 'the groups are known');
   const first = firstOf(
     unblocked(model, queue, outcomes.join() === 'ack').filter(
-      ({ key }) => !blocked.some((one) => one.key === key),
+      (copy) => !blocked.some(({ key }) => key === copy.key) && !isExpired(copy, model),
     ),
     count,
+  );
+  assume(
+    outcomes.join() === 'ack' || !model.ready(queue).some((copy) => isExpired(copy, model)),
+    'no returned message races with an expired one for the head',
+  );
+  assume(
+    !outcomes.includes('overstay') ||
+      (hasConsumerTimeout(queue, model) && count === undefined && !queue.retryMinutes),
+    'the consumer times out, and gets nothing more',
   );
   const taken = model.take(queue, (copy) => first.includes(copy));
   const { protocol } = ABILITIES[via];
@@ -208,10 +225,7 @@ export function advance(model: Model, minutes: number): void {
     for (const copy of model.take(queue, ({ isLeased }) => isLeased === true))
       settle(model, queue, { ...copy, isLeased: undefined, dueAt: undefined }, { outcome: 'expire' });
   for (const queue of model.all().filter(({ name }) => model.kind(name).role === 'queue'))
-    for (const copy of model.take(queue, ({ expiresAt }) => expiresAt! <= model.now)) {
-      assume(model.movers(queue).length === 0, 'no message expires while a route may hold it');
-      model.deadLetter(queue, copy, 'expired');
-    }
+    expireAtHead(queue, model);
   comeToRest(model);
   for (const [self, delayed] of before) {
     // Azure never deletes an entity that forwards.

@@ -53,7 +53,7 @@ function encode(name: string, message: Message) {
   return [...routeOf(name, message), toBuffer(message.body), options] as const;
 }
 
-function decode(raw: AmqpMessage): AmqpDelivery {
+export function decode(raw: AmqpMessage): AmqpDelivery {
   const { content, fields, properties } = raw;
   return {
     body: content,

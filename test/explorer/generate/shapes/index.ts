@@ -1,4 +1,6 @@
 import { CONVERSATIONS } from '../../conversations/index.js';
+import { VERSION_SETTING } from '../../model/rabbitmq.js';
+import type { Setup } from '../../script.js';
 import { GENERATED_KINDS, type Builder } from '../builder.js';
 import { SUBSCRIBERS } from '../exercise.js';
 import * as applications from './applications.js';
@@ -7,11 +9,14 @@ import * as races from './races.js';
 import * as rare from './rare-options.js';
 import * as routes from './routes.js';
 import { GROUPS, states } from './states.js';
+import { versions } from './versions.js';
 import { everyEnd, WAYS } from './ways.js';
 
 export interface Shape {
   /** Such as `workQueue sqs-queue`. */
   readonly name: string;
+  /** What it needs of the broker, besides the settings that the seed chooses. */
+  readonly settings: Setup['settings'];
   build(builder: Builder): void;
 }
 
@@ -24,8 +29,14 @@ function conversations(b: Builder, protocol: string): void {
     b.add({ do: 'converse', about: `${protocol} ${name}`, name: b.newName('talk') });
 }
 
+type Family = readonly [
+  build: (builder: Builder, variety: string) => void,
+  varieties: readonly string[],
+  settingsOf?: (variety: string) => Setup['settings'],
+];
+
 /** Each shape with its varieties. One that is listed twice is built twice as often. */
-const FAMILIES: readonly (readonly [(builder: Builder, variety: string) => void, readonly string[]])[] = [
+const FAMILIES: readonly Family[] = [
   [applications.single, [...GENERATED_KINDS, ...QUEUES, ...times(2, 'kafka-topic'), 'amqp-exchange']],
   [applications.mixture, times(4)],
   [applications.workQueue, [...QUEUES, 'amqp-queue', 'mqtt-session']],
@@ -88,6 +99,7 @@ const FAMILIES: readonly (readonly [(builder: Builder, variety: string) => void,
   [routes.expiry, times(1)],
   [routes.conversion, ['encode', 'keepTypes']],
   [routes.circle, ['topic', 'queue']],
+  [versions, ['3.13', '4.0', '4.2', '4.3', '4.4'], (version) => ({ [VERSION_SETTING]: version })],
   [races.busyStop, [...times(3, 'restart'), 'kill']],
   [
     races.retirement,
@@ -98,9 +110,10 @@ const FAMILIES: readonly (readonly [(builder: Builder, variety: string) => void,
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
 
 /** In an order that spreads each family evenly. */
-export const SHAPES: readonly Shape[] = FAMILIES.flatMap(([build, varieties]) =>
+export const SHAPES: readonly Shape[] = FAMILIES.flatMap(([build, varieties, settingsOf]) =>
   varieties.map((variety) => ({
     name: `${build.name} ${variety}`.trim(),
+    settings: settingsOf?.(variety),
     build: (builder: Builder) => build(builder, variety),
   })),
 )

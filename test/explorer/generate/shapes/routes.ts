@@ -211,7 +211,9 @@ export function boundedTarget(b: Builder, kind: string): void {
 export function idleSource(b: Builder, kind: string): void {
   const idleMinutes = kind === 'pubsub-subscription' ? DAY_MINUTES : 15;
   const from = source(b, kind, { idleMinutes });
-  const route = b.create('route', { from, to: target(b, QUEUES), route: { paused: b.maybe(true) } });
+  // The model cannot move the clock while a paused route has a Pub/Sub backlog that would expire.
+  const paused = kind === 'pubsub-subscription' ? undefined : b.maybe(true);
+  const route = b.create('route', { from, to: target(b, QUEUES), route: { paused } });
   sendOrdinary(b, from, 2);
   readAll(b);
   b.advance(idleMinutes === DAY_MINUTES ? DAY_MINUTES + 120 : 20);

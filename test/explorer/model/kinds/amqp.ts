@@ -2,6 +2,14 @@ import { toBytes, type Resource } from '../../script.js';
 import { assume, exceeds, firstOf, isRouted, matches, MIB, through, unordered, type Copy } from '../copy.js';
 import { DURATIONS, kindName, type Kind, type Model } from '../model.js';
 import {
+  expireAtHead,
+  hasQuorumPriorities,
+  inPriority,
+  isSince,
+  quorumPriorityOf,
+  rankTwoPriorities,
+} from '../rabbitmq.js';
+import {
   definedBy,
   generateQueue,
   holdsDeadLetters,
@@ -56,7 +64,8 @@ function destinations(self: Resource, copy: Copy, model: Model, path: readonly R
   });
   const follow = (one: Resource): Resource[] => destinations(one, copy, model, [...path, self]);
   const reached = [...new Set(next.flatMap(follow))];
-  return reached.length === 0 && model.has(self.to) ? follow(model.get(self.to)) : reached;
+  const isUnrouted = (isSince(model, 3.13) ? next : reached).length === 0;
+  return isUnrouted && model.has(self.to) ? follow(model.get(self.to)) : reached;
 }
 
 export function isFull(queue: Resource, model: Model): boolean {
@@ -90,11 +99,11 @@ function inGroups({ groups, groupsByColour }: Resource, copy: Copy): Copy {
   return groupsByColour ? through(copy, colourOf(copy)) : through(copy, copy.key);
 }
 
-function priorityOf(
-  { type, groups }: Resource,
-  { priority, protocols, isAliased }: Copy,
-): number | undefined {
+function priorityOf(self: Resource, copy: Copy, model: Model): number | undefined {
+  const { type, groups } = self;
+  const { priority, protocols, isAliased } = copy;
   if (groups !== undefined) return undefined;
+  if (hasQuorumPriorities(self, model)) return quorumPriorityOf(copy, model);
   if (type !== 'priority') return 0;
   assume(!isAliased, 'no alias sends to a queue with priorities');
   // On its way through other protocols, a priority may have been kept or left out.
@@ -111,9 +120,10 @@ function enqueue(queue: Resource, copy: Copy, model: Model): void {
     'the length is known',
   );
   assume(!self.maxBytes || !copy.envelopes, 'the size is known');
-  const priority = priorityOf(self, copy);
-  const ordered = priority === undefined ? unordered(copy) : through(copy, String(priority));
-  model.store(self, self.groups ? inGroups(self, copy) : self.type === 'priority' ? ordered : copy);
+  const hasPriorities = self.type === 'priority' || hasQuorumPriorities(self, model);
+  const ordered = hasPriorities ? inPriority(copy, priorityOf(self, copy, model)) : copy;
+  model.store(self, self.groups ? inGroups(self, copy) : ordered);
+  rankTwoPriorities(self, model);
   while (isOverLimit(self, model)) {
     assume(!self.rejectsWhenFull, 'only a direct sender meets a full queue that rejects');
     assume(
@@ -129,7 +139,7 @@ function enqueue(queue: Resource, copy: Copy, model: Model): void {
       head.step !== model.step || head.lane !== undefined,
       'no later message of this step can be the oldest',
     );
-    assume(!self.maxBytes || self.type !== 'priority', 'the order of arrival does not decide');
+    assume(!self.maxBytes || !hasPriorities, 'the order of arrival does not decide');
     model.copies(self).splice(model.copies(self).indexOf(head), 1);
     model.deadLetter(self, head, 'length');
   }
@@ -177,7 +187,11 @@ export const AMQP_KINDS: Readonly<Record<string, Kind>> = {
       'x-single-active-consumer': self.hasOneConsumer,
     })),
     priorityOf,
-    run: releaseDeadLetters,
+    run(self, model) {
+      releaseDeadLetters(self, model);
+      rankTwoPriorities(self, model);
+      expireAtHead(self, model);
+    },
     check(self, model) {
       const { maxLength, maxBytes } = withPolicy(self, model);
       const isShortLived = self.isTransient ?? self.deletesItself;

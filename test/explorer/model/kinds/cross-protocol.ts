@@ -21,7 +21,8 @@ const ALIAS = {
   accept(self, copy, model) {
     assume(!copy.ttlMinutes && !copy.delayMinutes, 'a message through an alias has no timers');
     assume(model.all('amqp-policy').length === 0, 'no policy applies');
-    model.store(model.get(self.to), { ...copy, isAliased: true });
+    const real = model.get(self.to);
+    model.store(real, { ...(real.groups ? unordered(copy) : copy), isAliased: true });
   },
 } satisfies Partial<Kind>;
 
