@@ -29,6 +29,7 @@ import type { OutgoingMessage, Translator } from './message.js';
 import type { OutboxRouter } from './outbox/outbox-router.js';
 import { notLeader, UNCONTESTED } from './ports/leadership.js';
 import { COMMITS, requireFeatureInUse } from './ports/store-features.js';
+import { formOfSend } from './queue/enqueue/send-form.js';
 import type { QueueService } from './queue/queue-service.js';
 import type { DeadLetterRouter } from './dead-letter-types.js';
 import type { QueueStats, RefreshOptions } from './queue-stats-types.js';
@@ -105,7 +106,7 @@ export class LocalBroker implements OpenBroker {
 
   send(messages: readonly OutgoingMessage[], options: SendOptions = {}): Promise<readonly SendOutcome[]> {
     if (!this.#core.leadership.held) return Promise.reject(notLeader());
-    return (this.#outboxPort ?? this.#queues).send(messages, options);
+    return (this.#outboxPort ?? this.#queues).send(messages, options, formOfSend(options));
   }
 
   resourceAlarms(): readonly ResourceAlarm[] {
@@ -117,7 +118,7 @@ export class LocalBroker implements OpenBroker {
   }
 
   memoryRefusal(messages: readonly OutgoingMessage[]): string | undefined {
-    return this.#queues.admission.durableRefusal(messages, this.#queues.channels);
+    return this.#queues.admission.durableRefusal(messages);
   }
 
   remembers(channel: ChannelName, dedupId: string): boolean {

@@ -6,7 +6,9 @@ import { mintedId } from '../message-codec.js';
 import type { PendingOperation } from '../records/pipeline.js';
 import { RecordType, writeSequences } from '../records/records.js';
 import type { EventsAlong } from '../queue/enqueue/along.js';
-import { sizeOfPacked } from '../queue/enqueue/batch-size.js';
+import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.js';
+import { FORMS } from '../queue/enqueue/forms.js';
+import { sizeOf, sizeOfPacked } from '../queue/enqueue/batch-size.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import type { PartedEvents } from '../queue/enqueue/outbox-port.js';
 import type { QueueService } from '../queue/queue-service.js';
@@ -38,19 +40,6 @@ export interface Run {
   readonly first: number;
   end: number;
 }
-
-/** Whether an append creates missing logs, and whether a full outbox rejects it. */
-interface Manner {
-  readonly createMissing: boolean;
-  readonly refusable: boolean;
-  /** The sender has applied the rules of batch logs. */
-  readonly isChecked?: true;
-}
-
-const SENT: Manner = { createMissing: false, refusable: true };
-const CHECKED: Manner = { ...SENT, isChecked: true };
-const MAKING: Manner = { createMissing: true, refusable: true };
-const ADMITTED: Manner = { createMissing: false, refusable: false };
 
 /** What appends need from the log service. */
 export interface AppendHost {
@@ -110,10 +99,9 @@ export class Appends {
     events: readonly OutgoingMessage[],
     { createMissing = false, call }: AppendOptions,
   ): Promise<readonly AppendResult[]> {
-    const bytes = this.#queues.admission.check(events);
-    this.#queues.admission.quotas?.check(events);
-    const operation = this.#operation(events, createMissing ? MAKING : SENT);
-    this.#write(operation, new ObjectList(operation.parted?.here ?? events), bytes, call);
+    const admitted = this.#queues.admission.admit(FORMS.send, sizeOf(events), events, undefined);
+    const operation = this.#operation(events, admitted, createMissing, undefined);
+    this.#write(operation, new ObjectList(operation.parted?.here ?? events), admitted.bytes, call);
     return operation.outcome();
   }
 
@@ -122,13 +110,11 @@ export class Appends {
     if (isReporting(this.#core) || this.#host.find(events.channel)?.batches !== undefined)
       return this.append(events.unpack(), {});
     try {
-      const { admission } = this.#queues;
-      const bytes = admission.checkSize(sizeOfPacked(events));
-      admission.quotas?.check([events]);
+      const admitted = this.#queues.admission.admit(FORMS.send, sizeOfPacked(events), [events], undefined);
       const log = this.#host.forAppend(events.channel, false);
-      const operation = new AppendOperation(this, [{ log, at: 0, first: 0, end: 0 }]);
+      const operation = new AppendOperation(this, [{ log, at: 0, first: 0, end: 0 }], admitted, undefined);
       operation.packedCount = events.bodyLengths.length;
-      this.#write(operation, new PackedList(events), bytes);
+      this.#write(operation, new PackedList(events), admitted.bytes);
       return operation.outcome();
     } catch (caught) {
       return Promise.reject(BrokerError.from(caught));
@@ -144,7 +130,8 @@ export class Appends {
     from: Sender | undefined,
     ended: (written: boolean) => void,
   ): void {
-    const operation = this.#operation(events, ADMITTED, from);
+    const admitted = this.#queues.admission.admitStored(FORMS['routed-dead-letter']);
+    const operation = this.#operation(events, admitted, false, from);
     operation.ended = ended;
     // The remove record must follow the deferred record of its delivery.
     this.#core.pipeline.flushDeferred();
@@ -155,18 +142,10 @@ export class Appends {
     );
   }
 
-  /** Prepares events for the entry of a send. Throws `not-found` and the errors of an append. */
-  along(events: readonly OutgoingMessage[], isChecked: boolean, isMove: boolean): EventsAlong {
-    const operation = this.#operation(events, isChecked ? CHECKED : SENT);
-    return this.#along(operation, events, this.#queues.admission.check(events, isMove));
-  }
-
-  /** Like `along`, for an event that another partition has accepted. No batch or outbox limit applies. */
-  admitted(event: OutgoingMessage): EventsAlong {
-    return this.#along(this.#operation([event], ADMITTED), [event], eventBytes(event));
-  }
-
-  #along(operation: AppendOperation, all: readonly OutgoingMessage[], bytes: number): EventsAlong {
+  /** Prepares events for the entry of a send, a move or an intake. Throws `not-found` and the errors of an append. */
+  along(all: readonly OutgoingMessage[], admitted: AdmittedBatch): EventsAlong {
+    const operation = this.#operation(all, admitted, false, undefined);
+    const bytes = all.reduce((sum, event) => sum + eventBytes(event), 0);
     const events = new ObjectList(operation.parted?.here ?? all);
     return {
       bytes: bytes + this.#overhead(operation, events),
@@ -195,20 +174,24 @@ export class Appends {
     };
   }
 
-  #operation(events: readonly OutgoingMessage[], manner: Manner, from?: Sender): AppendOperation {
-    const parted = this.#queues.channels.outboxPort?.sortEvents(events, manner.refusable);
-    const runs = this.#runsOf(parted?.here ?? events, manner.createMissing);
-    for (let r = 0; r < runs.length && manner.refusable && !manner.isChecked; r++) {
+  #operation(
+    events: readonly OutgoingMessage[],
+    admitted: AdmittedBatch,
+    createsLogs: boolean,
+    from: Sender | undefined,
+  ): AppendOperation {
+    const { form } = admitted;
+    const parted = this.#queues.channels.outboxPort?.sortEvents(events, form);
+    const runs = this.#runsOf(parted?.here ?? events, createsLogs);
+    for (let r = 0; r < runs.length && form.logRules === 'applies'; r++) {
       const { log, at } = runs[r] as Run;
       if (log.batches !== undefined)
         admitMessages(this.#core, log, (parted?.here ?? events).slice(at, runs[r + 1]?.at));
     }
-    const operation = new AppendOperation(this, runs, from);
+    const operation = new AppendOperation(this, runs, admitted, from);
     if (isReporting(this.#core))
       operation.copies.report = new AppendReport(this.#core, parted?.here ?? events, from !== undefined);
     operation.parted = parted;
-    operation.refusable = manner.refusable;
-    operation.isTransfer = manner.isChecked === true;
     return operation;
   }
 
@@ -363,7 +346,7 @@ export class Appends {
   }
 }
 
-/** The estimated size of a dead letter, used to size the entry. */
+/** The estimated size of an event, used to size the entry. */
 function eventBytes({ body, origin, tags }: OutgoingMessage): number {
   let bytes = body.length + (origin?.bytes.length ?? 0);
   for (const [key, value] of tags ?? []) bytes += key.length + value.length;
@@ -390,12 +373,12 @@ export class AppendOperation implements PendingOperation {
   parted: PartedEvents | undefined;
   /** Packed events get no results. */
   packedCount = 0;
-  refusable = true;
-  isTransfer = false;
+  readonly admitted: AdmittedBatch;
   readonly from: Sender | undefined;
   readonly #appends: Appends;
 
-  constructor(appends: Appends, runs: Run[], from?: Sender) {
+  constructor(appends: Appends, runs: Run[], admitted: AdmittedBatch, from: Sender | undefined) {
+    this.admitted = admitted;
     this.#appends = appends;
     this.runs = runs;
     this.from = from;

@@ -12,8 +12,7 @@ import type { AppendReport } from './append-reports.js';
 import type { Run } from './appends.js';
 import type { EventList } from './event-list.js';
 import type { FanOutTarget } from '../log-types.js';
-import { isLimited } from '../queue/state/bounds.js';
-import { Rooms } from '../queue/state/room.js';
+import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.js';
 
 /** The fan-out copies of one append, as parallel arrays of slots and their queues. */
 export interface Copies {
@@ -21,14 +20,13 @@ export interface Copies {
   readonly queues: Queue[];
   /** Set only while events are observed. */
   report: AppendReport | undefined;
-  /** Set once a copy has reached a queue with a length limit. */
-  limited?: { readonly rooms: Rooms; readonly refused: { queue: Queue; event: OutgoingMessage }[] };
+  /** The copies that full queues have refused. */
+  refused?: { readonly queue: Queue; readonly event: OutgoingMessage }[];
 }
 
 interface Append {
   readonly copies: Copies;
-  readonly refusable: boolean;
-  readonly isTransfer: boolean;
+  readonly admitted: AdmittedBatch;
 }
 
 type Route = NonNullable<FanOutTarget['route']>;
@@ -55,32 +53,29 @@ export class FanOut {
 
   /** Writes the copies of a run, one target at a time. Throws if a copy's channel is rejected. */
   write(run: Run, events: EventList, append: Append): void {
-    const { copies } = append;
+    const { copies, admitted } = append;
     const { outboxPort } = this.#queues.channels;
     this.#views = [];
     for (const target of run.log.targets) {
-      const address = outboxPort?.forCopies(target.queue, append.refusable);
+      const address = outboxPort?.forCopies(target.queue, admitted.form);
       if (outboxPort !== undefined && address !== undefined) {
         this.#outboxPort(run, { outboxPort, address, target }, { events, append });
         continue;
       }
       const base = this.#queues.channels.find(target.queue);
       if (base === undefined) this.#core.events.countDrops('target-missing', run.end - run.first);
-      const memoryRefusal =
-        append.refusable && base !== undefined
-          ? this.#queues.admission.refusalFor(base.groupedQueue)
-          : undefined;
+      const memoryRefusal = base && admitted.memoryRefusal(base.groupedQueue, 0);
       if (memoryRefusal !== undefined) throw new BrokerError('unavailable', memoryRefusal);
       const hasLimit =
-        append.refusable &&
+        admitted.form.subscriberRoom === 'applies' &&
         base !== undefined &&
-        isLimited(base.groupedQueue.settings) &&
+        admitted.checksRoomIn(base.groupedQueue) &&
         !isInternalSubscriptionName(base.name);
       for (let s = run.first; s < run.end; s++) {
         const index = run.at + s - run.first;
         const queue =
           base === undefined || target.route === undefined ? base : this.#routed(target.route, run, s);
-        if (queue !== undefined && append.refusable) this.#queues.admission.quotas?.require(target.queue);
+        if (queue !== undefined) admitted.requireQuota(target.queue);
         if (queue === undefined) copies.report?.routed.push({ index, target, base });
         else if (!hasLimit || this.#admits(queue, events.at(index), append))
           this.#copy(queue, run, { sequence: s, events, copies });
@@ -91,10 +86,9 @@ export class FanOut {
   }
 
   /** A topic goes on without a subscriber's full queue. A transfer throws instead. */
-  #admits(queue: Queue, event: OutgoingMessage, { copies, isTransfer }: Append): boolean {
-    const { rooms, refused } = (copies.limited ??= { rooms: new Rooms(this.#core), refused: [] });
-    if (rooms.admits(queue.groupedQueue, event, isTransfer)) return true;
-    refused.push({ queue: queue.groupedQueue.base, event });
+  #admits(queue: Queue, event: OutgoingMessage, { copies, admitted }: Append): boolean {
+    if (admitted.hasRoom(queue, event, undefined)) return true;
+    (copies.refused ??= []).push({ queue: queue.groupedQueue.base, event });
     return false;
   }
 
@@ -104,8 +98,9 @@ export class FanOut {
     { outboxPort, address, target }: { outboxPort: OutboxPort; address: Address; target: FanOutTarget },
     { events, append }: { events: EventList; append: Append },
   ): void {
-    const { copies } = append;
-    const refusable = (append.refusable && !append.isTransfer) || undefined;
+    const { copies, admitted } = append;
+    const { subscriberRoom, remoteRoom } = admitted.form;
+    const refusable = (subscriberRoom === 'applies' && remoteRoom !== 'skip') || undefined;
     const { index } = run.log;
     const { route } = target;
     const provenance = copies.report && { source: this.#core.events.placeOf(run.log, 'log')?.resource };
@@ -115,7 +110,7 @@ export class FanOut {
         copies.report?.routed.push({ index: run.at + s - run.first, target, base: { name: address.to } });
         continue;
       }
-      if (append.refusable) this.#queues.admission.quotas?.require(target.queue);
+      admitted.requireQuota(target.queue);
       const { priority, body } = events.at(run.at + s - run.first);
       const enqueued = outboxPort.enter(
         outboxPort.within(address, channel),
@@ -222,10 +217,10 @@ export class FanOut {
   }
 
   /** Enqueues the copies once they are durable. */
-  land({ slots, queues, limited }: Copies): void {
+  land({ slots, queues, refused }: Copies): void {
     this.#queues.land(slots, queues);
-    if (limited === undefined) return;
-    for (const { queue, event } of limited.refused)
+    if (refused === undefined) return;
+    for (const { queue, event } of refused)
       this.#queues.deadLetters.refuse(queue, {
         ...event,
         provenance: { source: event.channel, parentId: event.id },

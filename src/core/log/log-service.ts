@@ -5,6 +5,7 @@ import type { OutgoingMessage } from '../message.js';
 import { mintIdOf } from '../message-codec.js';
 import { EntryWriter } from '../records/entry-writer.js';
 import { ChannelKind, RecordType, writeOpenChannel } from '../records/records.js';
+import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.js';
 import type { EventsAlong } from '../queue/enqueue/along.js';
 import type { QueueService } from '../queue/queue-service.js';
 import { Appends } from './appends.js';
@@ -78,7 +79,7 @@ export class LogService {
         forward: (events, from, ended) => this.#appends.forward(events, from, ended),
       },
       {
-        events: (events, isChecked, isMove) => this.#appends.along(events, isChecked, isMove),
+        events: (events, admitted) => this.along(events, admitted),
         positions: (moves) => positionsAlong(moves, (name) => this.find(name)),
       },
     );
@@ -173,9 +174,9 @@ export class LogService {
     return this.#appends.appendPacked(events);
   }
 
-  /** See `Appends.admitted`. */
-  admitted(event: OutgoingMessage): EventsAlong {
-    return this.#appends.admitted(event);
+  /** See `Appends.along`. */
+  along(events: readonly OutgoingMessage[], admitted: AdmittedBatch): EventsAlong {
+    return this.#appends.along(events, admitted);
   }
 
   /** Finds a log. A missing one throws `not-found` unless `createMissing`. */

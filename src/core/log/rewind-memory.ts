@@ -3,7 +3,7 @@ import { storedShareBytes } from '../../base/memory/stored-share.js';
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
-import { GROUP_BYTES } from '../queue/enqueue/admission.js';
+import { GROUP_BYTES } from '../queue/enqueue/queue-memory.js';
 import { LOW_MEMORY } from '../queue/enqueue/send-targets.js';
 import type { Channels } from '../queue/state/channels.js';
 import { SLOT_BYTES } from '../queue/state/message-table.js';

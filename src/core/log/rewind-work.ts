@@ -11,8 +11,10 @@ import {
   type EnqueueRecord,
   type Stored,
 } from '../records/records.js';
+import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.js';
 import { arrivalTerms, type ArrivalTerms } from '../queue/enqueue/arrival-terms.js';
 import { setExtras } from '../queue/enqueue/enqueue-record.js';
+import { FORMS } from '../queue/enqueue/forms.js';
 import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.js';
 import { State } from '../queue/state/message-table.js';
 import type { QueueService } from '../queue/queue-service.js';
@@ -225,10 +227,11 @@ export class RewindWork {
     const { main } = this.#core.pipeline;
     const restored = wanted.filter(({ slot }) => slot < 0).map(({ channel }) => channel);
     this.#scope.memory.requireRoomFor(restored, this.#queues.channels);
+    const admitted = this.#queues.admission.admitStored(FORMS.seek);
     main.begin(wanted.length * STAGED_BYTES + COMMIT_BYTES);
     try {
       for (const one of wanted) {
-        const copy = this.#copyOf(one);
+        const copy = this.#copyOf(one, admitted);
         if (copy !== undefined) this.#stage(copy, one.event);
       }
     } catch (caught) {
@@ -238,11 +241,11 @@ export class RewindWork {
   }
 
   /** Builds a copy from the current state. Undefined if it is no longer wanted. */
-  #copyOf({ event, slot, channel, bodyBytes, priority }: Wanted): Copy | undefined {
+  #copyOf({ event, slot, channel, bodyBytes, priority }: Wanted, admitted: AdmittedBatch): Copy | undefined {
     const { log, request } = this.#scope;
     if (slot >= 0 && isOld(this.#core, this.#scope, slot)) {
       this.#kept++;
-      return this.#slotCopy(slot);
+      return this.#slotCopy(slot, admitted);
     }
     if (event === 0 || log === undefined || event < log.firstKey) return undefined;
     const entry = this.#events.atOffset(event);
@@ -253,7 +256,7 @@ export class RewindWork {
     // Set aside as damaged.
     if (length === 0) return undefined;
     this.#restored++;
-    const queue = this.#queues.channels.forEnqueue(channel, false);
+    const queue = admitted.queueFor(channel);
     return {
       held: 0,
       queue,
@@ -268,7 +271,7 @@ export class RewindWork {
   }
 
   /** A message that stays in the queue keeps the terms of its arrival. */
-  #slotCopy(slot: number): Copy {
+  #slotCopy(slot: number, admitted: AdmittedBatch): Copy {
     const { table } = this.#core.queues;
     const extras = table.extras.get(slot);
     // A rewind drops the delay of a requeued message, but keeps the sender's initial delay.
@@ -276,7 +279,7 @@ export class RewindWork {
     return {
       held: table.sequence(slot),
       // A group of `KeyedGroups` has no record, and its name is that of its queue.
-      queue: this.#queues.channels.forEnqueue(this.#core.queues.queueOf(slot).name, false),
+      queue: admitted.queueFor(this.#core.queues.queueOf(slot).name),
       terms: {
         delayedTo: isScheduled ? (extras?.delayedTo ?? 0) : 0,
         expiresAt: extras?.expiresAt ?? 0,

@@ -9,6 +9,7 @@ import type { EnqueueRecord } from '../records/records.js';
 import { CONTROLLER, type PeerPartitions, type Place } from '../ports/peer-partitions.js';
 import { setExtras } from '../queue/enqueue/enqueue-record.js';
 import { EnqueueWriter } from '../queue/enqueue/enqueue-writer.js';
+import { FORMS, type Form } from '../queue/enqueue/forms.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import type {
   Address,
@@ -111,40 +112,47 @@ export class Addresses implements OutboxPort {
   }
 
   /** Ignores uncommitted messages, which the backlog limit bounds. Any batch fits while there is room. */
-  #refuseWhenFull(outbox: Queue): void {
-    if (outbox.ready >= this.#core.limits.outboxMessagesMax)
+  #refuseWhenFull(outbox: Queue, form: Form): void {
+    if (form.outbox === 'applies' && outbox.ready >= this.#core.limits.outboxMessagesMax)
       throw new BrokerError(
         'unavailable',
         'Too many messages are waiting to be forwarded to another partition. Try again later',
       );
   }
 
-  sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[], hasRoom = false): void {
+  sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[], form: Form): void {
     let name: ChannelName | undefined;
     let place: ReturnType<Addresses['forSend']>;
     // Taken at once, because a consumer that this send wakes may send in turn.
     const { refusable } = this;
     this.refusable = undefined;
     messages.forEach((message, i) => {
-      if (message.channel !== name) place = this.forSend(message.channel);
+      if (message.channel !== name) place = this.forSend(message.channel, form);
       name = message.channel;
       if (place instanceof BrokerError) outcomes[i] = { ok: false, error: place };
       else if (place !== undefined) {
         // The room that the sender saw does not reflect the messages that are still on their way.
-        if (hasRoom && dropsHead(place.settings) && this.#outboxes.isOverdue(place.address.outbox))
+        if (
+          form.room === 'lossless' &&
+          dropsHead(place.settings) &&
+          this.#outboxes.isOverdue(place.address.outbox)
+        )
           throw new BrokerError('unavailable', "Earlier messages have yet to reach the target's partition");
-        const remote = new RemoteMessage(this, place, message, hasRoom);
+        const remote = new RemoteMessage(this, place, message, form);
         refusable?.push(remote);
         outcomes[i] = remote;
       }
     });
   }
 
-  forSend(queue: ChannelName): { address: Address; settings: QueueSettings } | BrokerError | undefined {
+  forSend(
+    queue: ChannelName,
+    form: Form,
+  ): { address: Address; settings: QueueSettings } | BrokerError | undefined {
     const real = this.#peerPartitions.resolve(queue);
     const place = this.#peerPartitions.queueAt(real);
     if (place === undefined || this.#isHere(real, place.partition)) return undefined;
-    this.#refuseWhenFull(this.#outboxes.queueFor(place.partition));
+    this.#refuseWhenFull(this.#outboxes.queueFor(place.partition), form);
     try {
       return { address: this.#addressAt(real, place, true), settings: place.settings };
     } catch (caught) {
@@ -156,15 +164,15 @@ export class Addresses implements OutboxPort {
     return outcome instanceof RemoteMessage;
   }
 
-  sortEvents(events: readonly OutgoingMessage[], refusable: boolean): PartedEvents | undefined {
+  sortEvents(events: readonly OutgoingMessage[], form: Form): PartedEvents | undefined {
     let name: ChannelName | undefined;
     let address: Address | undefined;
     const away = new Map<number, Address>();
     events.forEach(({ channel }, i) => {
-      if (channel !== name) address = this.forEvent(channel, refusable);
+      if (channel !== name) address = this.forEvent(channel, isSent(form));
       name = channel;
       if (address === undefined) return;
-      if (refusable) this.#refuseWhenFull(address.outbox);
+      this.#refuseWhenFull(address.outbox, form);
       away.set(i, address);
     });
     if (away.size === 0) return undefined;
@@ -186,7 +194,7 @@ export class Addresses implements OutboxPort {
     };
   }
 
-  forEvent(log: ChannelName, isSent = false): Address | undefined {
+  forEvent(log: ChannelName, isSent: boolean): Address | undefined {
     const real = this.#peerPartitions.resolve(log);
     const place = this.#peerPartitions.logAt(real);
     if (place === undefined) return undefined;
@@ -194,7 +202,8 @@ export class Addresses implements OutboxPort {
     return { ...this.#addressAt(real, place, isSent), toLog: true };
   }
 
-  forMove(queue: ChannelName, createMissing: boolean): Address | undefined {
+  forMove(queue: ChannelName, { missingTarget }: Pick<Form, 'missingTarget'>): Address | undefined {
+    const createMissing = missingTarget === 'create';
     const real = this.#peerPartitions.resolve(queue);
     const partition = this.#peerPartitions.queueAt(real)?.partition;
     if (partition === undefined) {
@@ -216,19 +225,21 @@ export class Addresses implements OutboxPort {
   }
 
   forDeadLetter({ channel, toLog }: DeadLetterCopy): Address | undefined {
-    if (toLog !== true) return this.afterDeletion(channel) ?? this.forMove(channel, true);
+    if (toLog !== true) return this.afterDeletion(channel) ?? this.forMove(channel, FORMS['dead-letter']);
     const { partition } = this.#peerPartitions;
     const mustWait = this.isBeingDeleted(channel) || this.#outboxes.hasOutboxMessagesFor(partition);
     const real = this.#peerPartitions.resolve(channel);
-    return this.forEvent(channel) ?? (mustWait ? { ...this.#address(real, partition), toLog } : undefined);
+    return (
+      this.forEvent(channel, false) ?? (mustWait ? { ...this.#address(real, partition), toLog } : undefined)
+    );
   }
 
-  forCopies(queue: ChannelName, refusable: boolean): Address | undefined {
+  forCopies(queue: ChannelName, form: Form): Address | undefined {
     const real = this.#peerPartitions.resolve(queue);
     const place = this.#peerPartitions.queueAt(real);
     if (place === undefined || this.#isHere(real, place.partition)) return undefined;
-    const address = this.#addressAt(real, place, refusable);
-    if (refusable) this.#refuseWhenFull(address.outbox);
+    const address = this.#addressAt(real, place, isSent(form));
+    this.#refuseWhenFull(address.outbox, form);
     return address;
   }
 
@@ -248,4 +259,9 @@ export class Addresses implements OutboxPort {
   doubt(outbox: Queue): void {
     this.#outboxes.doubt(outbox);
   }
+}
+
+/** A form that a full outbox can refuse has a sender, who has used a current catalog. */
+function isSent({ outbox }: Form): boolean {
+  return outbox === 'applies';
 }

@@ -9,7 +9,8 @@ import type { EnqueueRecord } from '../records/records.js';
 import type { EventsAlong } from '../queue/enqueue/along.js';
 import { newEnqueueRecord, setExtras } from '../queue/enqueue/enqueue-record.js';
 import type { EnqueueWriter } from '../queue/enqueue/enqueue-writer.js';
-import { refusesDeadLetter } from '../queue/state/room.js';
+import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.js';
+import { FORMS } from '../queue/enqueue/forms.js';
 import { addEarlierDeliveries } from '../queue/dead-letter/earlier-deliveries.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import { copyOf } from '../queue/dead-letter/mover.js';
@@ -19,7 +20,7 @@ import type { DeadLetterCopy } from '../dead-letter-types.js';
 import type { Addresses } from './addresses.js';
 import { duplicateReason, reportEnqueued, reportNotEnqueued } from '../queue/reports/enqueues.js';
 import { isReporting } from '../queue/reports/reporting.js';
-import { isFull } from './full-queues.js';
+import { takesSent } from './full-queues.js';
 import { reportReceived } from './intake-reports.js';
 import type { Envelope } from './outbox-messages.js';
 
@@ -49,11 +50,13 @@ type Written = Pick<EventsAlong, 'slots' | 'place' | 'commit' | 'lose'>;
 /** The journal entry that stores a batch of outbox messages, in order, in queues, logs and other outboxes. */
 export class IntakeEntry {
   readonly #parts: IntakeParts;
+  readonly #admitted: AdmittedBatch;
   readonly #written: Written[] = [];
   /** The slot that first stored each content in this entry, so that copies can share it. */
   readonly #stored = new Map<Uint8Array, number>();
 
-  constructor(parts: IntakeParts) {
+  constructor(parts: IntakeParts, admitted: AdmittedBatch) {
+    this.#admitted = admitted;
     this.#parts = parts;
   }
 
@@ -95,7 +98,7 @@ export class IntakeEntry {
   }
 
   #take({ envelope, at, content, onward, instead: rerouted }: Incoming): void {
-    const { core, queues, addresses } = this.#parts;
+    const { core, addresses } = this.#parts;
     const view = new MessageView(content, core.translators);
     const message: EncodedMessage = {
       channel: envelope.to,
@@ -115,7 +118,7 @@ export class IntakeEntry {
     } else if (envelope.toLog === true) {
       this.#appendEvent(message);
     } else {
-      const queue = queues.channels.forEnqueue(envelope.to, false);
+      const queue = this.#admitted.queueFor(envelope.to);
       const instead = this.#copiesIfRefused(queue, envelope, view);
       const first = core.queues.dedupIds.recall(queue.groupedQueue, envelope.dedupId, at);
       if (instead !== undefined) this.#deadLetter(view, instead);
@@ -135,23 +138,26 @@ export class IntakeEntry {
     envelope: Envelope,
     view: MessageView,
   ): readonly DeadLetterCopy[] | undefined {
-    const { deadLetters } = this.#parts.queues;
+    const { deadLetters, admission } = this.#parts.queues;
     const { sender, refusable, reRoutedFrom, provenance } = envelope;
     if (sender === 'refused')
       return deadLetters.copiesOfRefused(queue, view, provenance, provenance?.isKept) ?? [];
-    if (refusable !== true) return undefined;
+    // `requireRoom` has found room for a message whose sender waits.
+    if (refusable !== true || sender === 'waits') return undefined;
+    // Each message is admitted by itself, so that all earlier ones of the entry count.
     if (reRoutedFrom !== undefined)
-      return refusesDeadLetter(this.#parts.core, queue, view)
-        ? deadLetters.copiesOfRefused(queue, view, provenance)
-        : undefined;
-    if (!isFull(queue, view.bodyBytes)) return undefined;
+      return admission.admitStored(FORMS['routed-dead-letter']).hasRoom(queue, view, undefined)
+        ? undefined
+        : deadLetters.copiesOfRefused(queue, view, provenance);
+    if (!this.#admitted.checksRoomIn(queue.groupedQueue)) return undefined;
+    if (takesSent(admission.admitStored(FORMS.intake), queue, view)) return undefined;
     // The send is confirmed, so a queue that cannot dead-letter the message exceeds its limit.
     const copies = deadLetters.copiesOfRefused(queue, view, provenance, true);
     return copies?.length === 0 ? undefined : copies;
   }
 
   #appendEvent(event: OutgoingMessage): void {
-    const along = this.#parts.logs.admitted(event);
+    const along = this.#parts.logs.along([event], this.#admitted);
     along.write();
     this.#written.push(along);
   }

@@ -1,6 +1,8 @@
 import { INTERNAL_PREFIX, type ChannelName } from '../channel-name.js';
 import { BrokerError } from '../errors.js';
 import { MessageView } from '../message-codec.js';
+import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.js';
+import { FORMS } from '../queue/enqueue/forms.js';
 import { reportNotEnqueued } from '../queue/reports/enqueues.js';
 import { isReporting } from '../queue/reports/reporting.js';
 import { RecordType } from '../records/records.js';
@@ -48,10 +50,9 @@ export class Intake {
     await done;
   }
 
-  #admit(): void {
+  #admit(): AdmittedBatch {
     if (!this.#parts.core.leadership.held) throw notLeader();
-    // A move, because it empties the source's outbox.
-    this.#parts.queues.admission.check([], true);
+    return this.#parts.queues.admission.admitStored(FORMS.intake);
   }
 
   async #accept({ source, outboxMessages }: Batch): Promise<void> {
@@ -62,11 +63,16 @@ export class Intake {
     const opened = fresh.map((one) => ({ ...one, envelope: unsealed(one.envelope) }));
     const missing = this.#peerPartitions.partition === CONTROLLER ? this.#missing(opened) : [];
     if (missing.length > 0) await this.#peerPartitions.createOnController(missing);
-    this.#admit();
+    const admitted = this.#admit();
     this.#requireTargets(opened);
-    const incoming = opened.flatMap((outboxMessage) => this.#placed(outboxMessage) ?? []);
-    if (incoming.some(({ envelope }) => envelope.sender === 'waits')) requireRoom(this.#candidates(incoming));
-    await this.#write(incoming, { source: String(source), before: highWaterMark, after: last.number });
+    const incoming = opened.flatMap((outboxMessage) => this.#placed(outboxMessage, admitted) ?? []);
+    if (incoming.some(({ envelope }) => envelope.sender === 'waits'))
+      requireRoom(admitted, this.#candidates(incoming));
+    await this.#write(incoming, admitted, {
+      source: String(source),
+      before: highWaterMark,
+      after: last.number,
+    });
   }
 
   /** Throws `queue-deleted` if the queue of a message whose sender still waits is gone. See `Senders`. */
@@ -90,8 +96,9 @@ export class Intake {
       .filter(({ onward, instead, envelope }) => (onward ?? instead) === undefined && envelope.toLog !== true)
       .flatMap(({ number, envelope: { to, sender }, content }) => {
         const queue = queues.channels.find(to) ?? core.queues.directory.groupedQueueOf(to)?.base;
-        const { bodyBytes } = new MessageView(content, core.translators);
-        return queue === undefined ? [] : { number, queue, bodyBytes, sender };
+        return queue === undefined
+          ? []
+          : { number, queue, message: new MessageView(content, core.translators), sender };
       });
   }
 
@@ -102,7 +109,7 @@ export class Intake {
   }
 
   /** Routes a message. Undefined if its channel is gone. Throws `unavailable` while it is being created or deleted. */
-  #placed(outboxMessage: Opened): Incoming | undefined {
+  #placed(outboxMessage: Opened, admitted: AdmittedBatch): Incoming | undefined {
     const { addresses, logs } = this.#parts;
     const to = this.#peerPartitions.resolve(outboxMessage.envelope.to);
     const envelope = { ...outboxMessage.envelope, to };
@@ -130,8 +137,7 @@ export class Intake {
         : addresses.isMade(to) && this.#peerPartitions.queueAt(to) !== undefined;
     if (!isMade)
       throw new BrokerError('unavailable', `Channel '${to}' has not been created on its partition yet`);
-    if (this.#parts.queues.channels.beingDeleted.has(to))
-      throw new BrokerError('unavailable', `Channel '${to}' is being deleted`);
+    admitted.requireNoDeletion(to);
     return { ...outboxMessage, envelope, onward: undefined };
   }
 
@@ -144,6 +150,7 @@ export class Intake {
 
   #write(
     outboxMessages: readonly Incoming[],
+    admitted: AdmittedBatch,
     highWaterMark: { source: string; before: number; after: number },
   ): Promise<void> {
     const { core, logs } = this.#parts;
@@ -158,7 +165,7 @@ export class Intake {
     main.text(highWaterMark.source);
     main.u64(highWaterMark.after);
     return new Promise((resolve, reject) => {
-      new IntakeEntry(this.#parts).append(outboxMessages, (error) => {
+      new IntakeEntry(this.#parts, admitted).append(outboxMessages, (error) => {
         if (error === undefined) {
           resolve();
           return;

@@ -8,9 +8,11 @@ import type { AppendOptions, AppendResult } from '../log-types.js';
 import type { OutgoingMessage } from '../message.js';
 import type { PeerPartitions } from '../ports/peer-partitions.js';
 import { EnqueueWriter } from '../queue/enqueue/enqueue-writer.js';
+import type { Form } from '../queue/enqueue/forms.js';
+import type { SendDetails } from '../queue/enqueue/send-form.js';
 import type { QueueService } from '../queue/queue-service.js';
 import { queueIsFull } from '../queue/state/bounds.js';
-import type { SendOptions, SendOutcome, SettleRequest, SettleResult } from '../queue-types.js';
+import type { SendOutcome, SettleRequest, SettleResult } from '../queue-types.js';
 import { Addresses } from './addresses.js';
 import { Intake, HIGH_WATER_MARKS } from './intake.js';
 import { Outboxes } from './outboxes.js';
@@ -94,13 +96,17 @@ export class OutboxRouter {
     return this.#outboxes.hasMessageFor(channel);
   }
 
-  send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
+  send(
+    messages: readonly OutgoingMessage[],
+    options: SendDetails,
+    form: Form,
+  ): Promise<readonly SendOutcome[]> {
     const since = this.#outboxes.written;
     const addresses = this.#addresses;
     const refusable: RemoteMessage[] = [];
     addresses.refusable = refusable;
     try {
-      const stored = this.#queues.send(messages, options);
+      const stored = this.#queues.send(messages, options, form);
       const answer = this.#after(stored, since);
       // A batch that was accepted as a whole cannot be refused in part. A worker's single message can still be dead-lettered.
       const isWhole = options.allOrNothing === true;
@@ -116,7 +122,7 @@ export class OutboxRouter {
   async #withRefusals(
     { stored, answer }: Record<'stored' | 'answer', Promise<readonly SendOutcome[]>>,
     refusable: readonly RemoteMessage[],
-    { allOrNothing: hasRoom = false, call }: SendOptions,
+    { call }: SendDetails,
   ): Promise<readonly SendOutcome[]> {
     const refusals = new Map<SendOutcome, SendOutcome>();
     const refuse = (message: RemoteMessage, refusal: Refusal): void => {
@@ -137,7 +143,7 @@ export class OutboxRouter {
     };
     const waits = refusable.map((message) =>
       this.#outboxes.sendersOf(message.queue).wait(message.number, {
-        state: message.mayBeRefused && !hasRoom ? 'waits' : 'has-room',
+        state: message.mayBeRefused ? 'waits' : 'has-room',
         refuse: (refusal) => refuse(message, refusal),
         onRefused,
       }),

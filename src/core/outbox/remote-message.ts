@@ -4,6 +4,7 @@ import { mintedId } from '../message-codec.js';
 import type { EnqueueRecord } from '../records/records.js';
 import { isLimited } from '../queue/state/bounds.js';
 import type { Address, OutboxPort, OutboxAcceptance } from '../queue/enqueue/outbox-port.js';
+import type { Form } from '../queue/enqueue/forms.js';
 import { Acceptance } from '../queue/enqueue/send-operation.js';
 import type { QueueSettings } from '../queue-types.js';
 import { arrivalTerms, type ArrivalTarget } from '../queue/enqueue/arrival-terms.js';
@@ -14,7 +15,7 @@ export class RemoteMessage extends Acceptance implements OutboxAcceptance {
   readonly address: Address;
   readonly #settings: QueueSettings;
   readonly #message: OutgoingMessage;
-  readonly #refusable: true | undefined;
+  readonly #form: Form;
   /** Its number in the outbox. */
   number = 0;
 
@@ -22,14 +23,14 @@ export class RemoteMessage extends Acceptance implements OutboxAcceptance {
     outboxPort: OutboxPort,
     place: { address: Address; settings: QueueSettings },
     message: OutgoingMessage,
-    hasRoom: boolean,
+    form: Form,
   ) {
     super(place.address.outbox, message);
     this.#outboxPort = outboxPort;
     this.address = place.address;
     this.#settings = place.settings;
     this.#message = message;
-    this.#refusable = hasRoom ? undefined : true;
+    this.#form = form;
   }
 
   override get channel(): ChannelName {
@@ -40,16 +41,20 @@ export class RemoteMessage extends Acceptance implements OutboxAcceptance {
     return this.#message.id ?? this.original?.id ?? mintedId(this.queue.groupedQueue.mintId, this.number);
   }
 
-  /** Whether its queue has a limit that it enforces by refusing messages. */
+  /** Whether its sender waits for a queue that enforces its limit by refusing messages. */
   get mayBeRefused(): boolean {
-    return this.#refusable === true && this.#settings.overflow !== 'drop-head' && isLimited(this.#settings);
+    return (
+      this.#form.remoteRoom === 'applies' &&
+      this.#settings.overflow !== 'drop-head' &&
+      isLimited(this.#settings)
+    );
   }
 
   enter(now: number): EnqueueRecord {
     const { policy, priority, dedupId, provenance } = this.#message;
     const enqueued = this.#outboxPort.enter(
       this.address,
-      { policy, priority, dedupId, refusable: this.#refusable, provenance },
+      { policy, priority, dedupId, refusable: this.#form.remoteRoom !== 'skip' || undefined, provenance },
       now,
     );
     const { delayedTo, expiresAt } = arrivalTerms(this.#target(), this.#message, now, undefined);

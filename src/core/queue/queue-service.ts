@@ -17,6 +17,8 @@ import { LockWaits } from './locks/lock-waits.js';
 import { Admission } from './enqueue/admission.js';
 import type { LogsAlong } from './enqueue/along.js';
 import { Enqueuer } from './enqueue/enqueuer.js';
+import { FORMS, type Form } from './enqueue/forms.js';
+import type { SendDetails } from './enqueue/send-form.js';
 import { activityOf } from './state/activity.js';
 import { Bodies } from './state/bodies.js';
 import type { ChannelIds } from './state/channels.js';
@@ -50,7 +52,6 @@ import type {
   PurgeScope,
   QueueSettings,
   ReceiveRequest,
-  SendOptions,
   SendOutcome,
   SettleRequest,
   SettleResult,
@@ -97,13 +98,14 @@ export class QueueService {
     const bodies = new Bodies(core);
     const underWay = new PendingDeadLetters(core);
     const lapsed = new LapsedLeases(core.queues);
-    const mover = new Mover(core, { channels, effects, bodies, underWay, lapsed });
+    const admission = new Admission(core, channels);
+    const mover = new Mover(core, { admission, channels, effects, bodies, underWay, lapsed });
     const deadLetters = new DeadLetters(core, { channels, effects, bodies, mover, underWay });
     this.pendingDeadLetters = underWay;
     this.deadLetters = deadLetters;
     this.channels = channels;
     this.bodies = bodies;
-    this.admission = new Admission(core);
+    this.admission = admission;
     const dispatcher = new Dispatcher(core, { channels, bodies, effects, deadLetters });
     this.dispatcher = dispatcher;
     this.#enqueuer = new Enqueuer(core, { channels, deadLetters, admission: this.admission, dispatcher });
@@ -171,22 +173,26 @@ export class QueueService {
   }
 
   // These methods are not async, which saves one promise per call.
-  send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
+  send(
+    messages: readonly OutgoingMessage[],
+    options: SendDetails,
+    form: Form,
+  ): Promise<readonly SendOutcome[]> {
     if (
       messages.length === 0 &&
       !options.transfer &&
       (options.append?.length ?? 0) + (options.acks?.length ?? 0) === 0
     )
       return Promise.resolve([]);
-    if (options.transfer !== undefined || (options.acks?.length ?? 0) > 0) {
-      const deletion = this.channels.deletionOf(messages) ?? this.channels.deletionOf(options.append);
-      if (deletion !== undefined)
-        return deletion.then(() =>
-          this.#core.leadership.held ? this.send(messages, options) : Promise.reject(notLeader()),
-        );
-    }
+    const { admission } = this;
+    const deletion =
+      admission.deletionToAwait(form, messages) ?? admission.deletionToAwait(form, options.append);
+    if (deletion !== undefined)
+      return deletion.then(() =>
+        this.#core.leadership.held ? this.send(messages, options, form) : Promise.reject(notLeader()),
+      );
     try {
-      const sent = this.#enqueuer.send(messages, options);
+      const sent = this.#enqueuer.send(messages, options, form);
       if (options.acks !== undefined) this.#trackMove(messages, options.acks, sent);
       this.dispatcher.serveDirty();
       return sent;
@@ -266,7 +272,9 @@ export class QueueService {
           (done) => this.#core.pipeline.whenDurable({ position: -1, commit: done, lose: done }),
           request,
         );
-      const deletion = request.settlement.kind === 'move' && this.channels.deletionOf([request.settlement]);
+      const deletion =
+        request.settlement.kind === 'move' &&
+        this.admission.deletionToAwait(FORMS.move, [request.settlement]);
       if (deletion) return this.#settleAfter((done) => void deletion.then(done), request);
       const settled = this.#settlements.settle(request);
       // The consumers that have requeued messages compete for them too.

@@ -11,6 +11,7 @@ import { CONTROLLER, type PeerPartitions } from '../../../src/core/ports/peer-pa
 import { DEFAULT_QUEUE_SETTINGS, type Delivery, type QueueSettings } from '../../../src/core/queue-types.js';
 import { MemoryJournal, type MemoryImage } from '../../../src/journal/memory/index.js';
 import { MessageEvents } from '../../../src/core/ports/observer.js';
+import type { StorageQuotas } from '../../../src/core/storage-quotas/storage-quotas.js';
 
 export const named = (name: string): ChannelName => name as ChannelName;
 
@@ -36,6 +37,9 @@ export const ANSWER_LOST: Link = (arrive, batch) => arrive().then(() => CUT(arri
 interface Options {
   readonly limits?: Partial<CoreLimits>;
   readonly peekBytesMax?: number;
+  readonly storageQuotas?: (partition: number) => StorageQuotas;
+  /** Each broker is a single node, which knows neither the others nor the catalog. */
+  readonly areSeparate?: boolean;
 }
 
 /** Three peer partitions on in-memory journals, with a catalog that tests can edit freely. */
@@ -126,7 +130,7 @@ export class Partitions {
     const { limits = {}, peekBytesMax = Infinity } = this.#options;
     const journal = new MemoryJournal({ peekBytesMax, ...(image && { image }) });
     const leadership = { held: true };
-    const peerPartitions = this.#peerPartitions(partition);
+    const { areSeparate = false, storageQuotas } = this.#options;
     this.accounts[partition] = new MemoryAccount(this.clock);
     const broker = await openBroker({
       memory: this.accounts[partition],
@@ -136,7 +140,8 @@ export class Partitions {
       log: silentLog,
       leadership,
       limits,
-      peerPartitions,
+      storageQuotas: storageQuotas?.(partition),
+      ...(!areSeparate && { peerPartitions: this.#peerPartitions(partition) }),
     });
     this.#leaders[partition] = { broker, journal, leadership, calls: new Set() };
     this.opened(broker, partition);

@@ -21,6 +21,8 @@ import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import { notLeader } from '../../ports/leadership.js';
 import type { Admission } from '../../queue/enqueue/admission.js';
+import { sizeOf } from '../../queue/enqueue/batch-size.js';
+import { amended, FORMS } from '../../queue/enqueue/forms.js';
 import { isBatchLog, type BatchLog, type EventLog } from '../event-log.js';
 import { countLogDrops } from '../log-drops.js';
 import { appendBatch, isRepeat } from './batch-appends.js';
@@ -86,11 +88,12 @@ export class BatchService implements BatchLogs {
     // A marker passes a resource alarm, because an open transaction blocks the log's readers.
     if (isMarker(batch)) this.#admission.checkChange(false);
     else {
-      this.#admission.check([batch]);
-      requireIndexRoom(this.#core, log);
-      const { quotas } = this.#admission;
       // A producer that repeats a stored batch must learn that it is stored.
-      if (quotas !== undefined && !isRepeat(log, batch)) quotas.check([batch]);
+      const passesQuotas = this.#core.storageQuotas !== undefined && isRepeat(log, batch);
+      const form = passesQuotas ? amended(FORMS.send, 'quota-checked') : FORMS.send;
+      const batches = [batch];
+      this.#admission.admit(form, sizeOf(batches), batches, undefined);
+      requireIndexRoom(this.#core, log);
     }
     return appendBatch(this.#core, this.#host, log, batch);
   }

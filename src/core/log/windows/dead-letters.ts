@@ -2,6 +2,8 @@
 import { Slice } from '../../../base/slices.js';
 import type { OutgoingMessage, WindowHooks } from '../../message.js';
 import type { Admission } from '../../queue/enqueue/admission.js';
+import { sizeOf } from '../../queue/enqueue/batch-size.js';
+import { FORMS } from '../../queue/enqueue/forms.js';
 import type { EntryWriter } from '../../records/entry-writer.js';
 import type { DeadLetterTarget, GiveUpCause, WindowEvent, WindowRun } from '../../window-types.js';
 import type { Appends } from '../appends.js';
@@ -87,12 +89,13 @@ function describeStored(runs: readonly WindowRun[], messages: readonly OutgoingM
 
 /** The offsets are finished only when the entry is durable. Dead letters for another partition go into its outbox. */
 function transfer(
-  { core: { pipeline }, appends, deadLetterCounts }: DeadLetterParts,
+  { core: { pipeline }, appends, admission, deadLetterCounts }: DeadLetterParts,
   source: DeadLetterSource,
   runs: readonly WindowRun[],
   messages: readonly OutgoingMessage[],
 ): Promise<void> {
-  const events = appends.along(messages, true, true);
+  const admitted = admission.admit(FORMS['window-dead-letter'], sizeOf(messages), messages, undefined);
+  const events = appends.along(messages, admitted);
   const finished = runs.map(doneRun);
   const acks = { durable: true, write: (w: EntryWriter) => source.write(w, finished) };
   // The entry must follow the record that gave these offsets up.

@@ -133,7 +133,7 @@ export class Browser {
         reRoutedFrom: '',
         keepExpiry: false,
         keepLimit: true,
-        createMissing: false,
+        form: 'take',
         cause: { reason, client },
       });
       if (reading === undefined) return { status: 'taken' };

@@ -9,6 +9,9 @@ import type { DeadLetterReason } from '../../queue-types.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import { heldUntil, isHeld } from '../dead-letter/held-dead-letters.js';
 import type { Admission } from '../enqueue/admission.js';
+import type { AdmittedBatch } from '../enqueue/admitted-batch.js';
+import { sizeOf } from '../enqueue/batch-size.js';
+import { FORMS, type Form } from '../enqueue/forms.js';
 import { requireLock } from '../locks/held-lock.js';
 import { backoffMs } from '../settle/returns.js';
 import type { Settlements } from '../settle/settlements.js';
@@ -41,8 +44,8 @@ export interface CommitPlan {
   readonly cancellations: readonly PlannedMessage[];
   /** The encoded states by group. Undefined removes one. */
   readonly states: ReadonlyMap<Queue, Uint8Array | undefined>;
-  /** The estimated size of all content, that of the sends included. */
-  readonly bytes: number;
+  /** All its content, that of the sends included. */
+  readonly admitted: AdmittedBatch;
 }
 
 export interface PlannerParts {
@@ -64,7 +67,7 @@ export class CommitPlanner {
 
   /** Throws the errors of `Broker.commit`, except those of single sends. */
   plan(commit: Commit): CommitPlan {
-    const bytes = this.#admit(commit);
+    const admitted = this.#admit(commit);
     const settlements = new Map<number, PlannedSettlement>();
     const duplicates: CommittedSettlement[] = [];
     for (const given of commit.settlements ?? []) {
@@ -83,28 +86,31 @@ export class CommitPlanner {
       duplicates,
       cancellations: [...cancelled].map((slot) => this.#messageIn(slot)),
       states: this.#states(commit),
-      bytes,
+      admitted,
     };
   }
 
-  /** A commit without content passes a resource alarm, as a settlement does. One that also settles messages is a move. */
-  #admit({ settlements = [], sends = [], cancellations = [], states = [] }: Commit): number {
+  /** A commit without content passes a resource alarm, as a settlement does. */
+  #admit(commit: Commit): AdmittedBatch {
+    const { settlements = [], sends = [], cancellations = [], states = [] } = commit;
+    const { admission } = this.#parts;
     const { batchMax } = this.#core.limits;
     if (Math.max(settlements.length, cancellations.length, states.length) > batchMax)
       throw new TooLarge(`A commit may contain at most ${batchMax} changes of each kind`);
-    this.#parts.admission.quotas?.check(sends, { acks: settlements.map(({ token }) => token) });
-    // A consumer may need to store a state in order to go on, so that counts as a move.
-    this.#parts.admission.quotas?.check(
-      states.flatMap(({ lock, bytes }) => (bytes === undefined ? [] : [{ channel: lock.group }])),
-      { isMove: true },
+    // A consumer may need to store a state in order to go on, so a quota treats that as a move without a named source.
+    const stateTargets = states.flatMap(({ lock, bytes }) =>
+      bytes === undefined ? [] : [{ channel: lock.group }],
     );
+    const overQuota = admission.quotaRefusal(FORMS.shovel, stateTargets);
+    if (overQuota !== undefined) throw overQuota;
     const contents: OutgoingMessage[] = [...sends];
     for (const { token, replacement, outcome } of settlements)
       if (replacement !== undefined && outcome !== 'ack')
         contents.push({ ...replacement, channel: token.channel });
     for (const { lock, bytes } of states)
       if (bytes !== undefined) contents.push({ channel: lock.group, body: bytes });
-    return contents.length === 0 ? 0 : this.#parts.admission.check(contents, settlements.length > 0);
+    if (contents.length === 0) return admission.admitStored(FORMS.move);
+    return admission.admit(formOfCommit(commit), sizeOf(contents), sends, settlements[0]?.token.channel);
   }
 
   #messageIn(slot: number): PlannedMessage {
@@ -175,6 +181,10 @@ export class CommitPlanner {
       );
     return planned;
   }
+}
+
+function formOfCommit({ settlements = [] }: Commit): Form {
+  return settlements.length > 0 ? FORMS.commit : FORMS['commit-of-sends'];
 }
 
 /** Extending an injected duplicate has no effect, so it can test a token. */

@@ -52,7 +52,7 @@ export class Commits {
       const plan = this.#planner.plan(commit);
       const obstacle =
         this.#earlyDeliveryIn(plan) ??
-        this.#parts.channels.deletionOf(sends) ??
+        this.#parts.admission.deletionToAwait(plan.admitted.form, sends) ??
         this.#pendingOriginalsOf(sends, awaited);
       if (obstacle === undefined) return this.#carryOut(plan, commit);
       await obstacle;
@@ -131,11 +131,11 @@ export class Commits {
   async #carryOut(plan: CommitPlan, { sends = [], call }: Commit): Promise<CommitResult> {
     const { pipeline, queues } = this.#core;
     const { enqueuer } = this.#parts;
-    const outcomes = enqueuer.admitAll(sends);
+    const outcomes = enqueuer.admitAll(sends, plan.admitted);
     // The records must follow the deferred records of their deliveries.
     pipeline.flushDeferred();
     const size = sends.length + plan.settlements.length + plan.cancellations.length + plan.states.size;
-    pipeline.main.begin(plan.bytes + size * RECORD_BYTES);
+    pipeline.main.begin(plan.admitted.bytes + size * RECORD_BYTES);
     const sending = enqueuer.writeAll(sends, outcomes);
     // Copied now, because the outcome of a message changes if its queue is deleted before it arrives.
     const sent = [...outcomes] as SendResult[];

@@ -13,6 +13,8 @@ import type { EnqueueRecord } from '../../records/records.js';
 import { RecordType, writeEnqueueRecord, writeSequences } from '../../records/records.js';
 import { DamagedBytes } from '../../ports/journal.js';
 import { TAKEN_SUFFIX } from '../../group-names.js';
+import type { Admission } from '../enqueue/admission.js';
+import { FORMS } from '../enqueue/forms.js';
 import { newEnqueueRecord, setExtras } from '../enqueue/enqueue-record.js';
 import type { Bodies } from '../state/bodies.js';
 import type { Channels } from '../state/channels.js';
@@ -36,7 +38,9 @@ export interface MoveOrder extends Pick<TakeOrder, 'replacement' | 'priority' | 
   readonly keepExpiry: boolean;
   /** Whether the message keeps its own delivery limit. */
   readonly keepLimit: boolean;
-  readonly createMissing: boolean;
+  /** A dead letter has `createMissing` instead. */
+  readonly form?: 'move' | 'take';
+  readonly createMissing?: boolean;
   /** The message keeps the number of its deliveries and the time of the first, and a late acknowledgement still finds it. */
   readonly redrive?: boolean;
   /** For message events: why it is dead-lettered, or else who moves it. */
@@ -59,6 +63,7 @@ interface Landing {
 /** Moves messages between queues in one journal entry. Between durable queues the body is not copied. */
 export class Mover {
   readonly #core: CoreContext;
+  readonly #admission: Admission;
   readonly #channels: Channels;
   readonly #effects: Effects;
   readonly #bodies: Bodies;
@@ -68,6 +73,7 @@ export class Mover {
   constructor(
     core: CoreContext,
     parts: {
+      admission: Admission;
       channels: Channels;
       effects: Effects;
       bodies: Bodies;
@@ -76,6 +82,7 @@ export class Mover {
     },
   ) {
     this.#core = core;
+    this.#admission = parts.admission;
     this.#channels = parts.channels;
     this.#effects = parts.effects;
     this.#bodies = parts.bodies;
@@ -84,16 +91,15 @@ export class Mover {
   }
 
   /**
-   * Moves one message from any state. Without `createMissing`, a missing target throws `not-found` and
+   * Moves one message from any state. Unless its form creates it, a missing target throws `not-found` and
    * nothing changes. Returns a promise if it has to wait for the body, or for the outcome of the target's deletion.
    */
   move(queue: Queue, slot: number, given: MoveOrder): Promise<void> | undefined {
-    const deletion = this.#channels.deletionOf([{ channel: given.target }]);
+    const form = FORMS[given.form ?? (given.createMissing === true ? 'dead-letter' : 'redrive')];
+    const deletion = this.#admission.deletionToAwait(form, [{ channel: given.target }]);
     if (deletion !== undefined) return this.#moveAfter(deletion, { queue, slot }, given);
     const place = given.isExactTarget === true ? given.target : this.#placeIn(queue, given.target);
-    const { outboxPort } = this.#channels;
-    const address = outboxPort?.afterDeletion(place) ?? outboxPort?.forMove(place, given.createMissing);
-    const target = address?.outbox ?? this.#channels.forEnqueue(place, given.createMissing);
+    const { queue: target, address } = this.#admission.admitStored(form).destinationOf(place);
     const provenance = isReporting(this.#core) ? this.#report(queue, slot, given) : undefined;
     const order: Move = { ...given, address, provenance };
     this.#core.queues.pick(queue, slot);

@@ -3,11 +3,12 @@ import type { EntryWriter } from '../../records/entry-writer.js';
 import { RecordType, writeSequences } from '../../records/records.js';
 import type { EarlyDelivery } from '../dispatch/early-deliveries.js';
 import type { GroupedQueue } from '../state/grouped-queue.js';
-import type { Ack, LeaseToken, SettleReport, SendOptions } from '../../queue-types.js';
+import type { Ack, LeaseToken, SettleReport } from '../../queue-types.js';
 import { reportAcked, reportLeasesEnded } from '../reports/deliveries.js';
 import { isReporting } from '../reports/reporting.js';
 import { BrokerError } from '../../errors.js';
 import type { SourceAlong } from './along.js';
+import type { SendDetails } from './send-form.js';
 
 /** Acks in the journal entry of a send. Their messages are removed only if that entry becomes durable. */
 export class AcksAlong implements SourceAlong {
@@ -20,7 +21,7 @@ export class AcksAlong implements SourceAlong {
   #hasBegun = false;
 
   /** For a transfer and with `needsValidAcks`, it throws `lease-lost` unless every token is valid. */
-  constructor(core: CoreContext, tokens: readonly Ack[], { transfer, needsValidAcks }: SendOptions = {}) {
+  constructor(core: CoreContext, tokens: readonly Ack[], { transfer, needsValidAcks }: SendDetails) {
     this.#core = core;
     this.#tokens = tokens;
     if (transfer === undefined && needsValidAcks !== true) return;

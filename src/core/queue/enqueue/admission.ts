@@ -1,71 +1,47 @@
 import type { Holding, StoredState } from '../../../base/memory/account.js';
 import { storedShareBytes } from '../../../base/memory/stored-share.js';
+import type { ChannelName } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
 import { BrokerError, TooLarge, NOT_ADMITTED, shuttingDown } from '../../errors.js';
 import type { OutgoingMessage } from '../../message.js';
 import { BEHIND, crowdsOut, isBehind } from '../state/backlog.js';
 import { exceeds } from '../state/bounds.js';
 import type { Channels } from '../state/channels.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
-import { SLOT_BYTES } from '../state/message-table.js';
 import type { ResourceAlarm } from '../../queue-types.js';
-import { sizeOf, type BatchSize } from './batch-size.js';
-import { QuotaCheck } from './quota-check.js';
-import { LOW_MEMORY, refusalOfOne, SendTargets } from './send-targets.js';
-
-// Heap bytes per object, measured with names of typical length and rounded up.
-const QUEUE_BYTES = 2048;
-export const GROUP_BYTES = 512;
-const EXTRAS_BYTES = 160;
-const KEPT_MESSAGE_BYTES = 100;
-const GROUP_STATE_BYTES = 200;
-const DEDUP_ID_BYTES = 700;
+import { AdmittedBatch, hasQuotaPerMessage } from './admitted-batch.js';
+import { NO_CONTENT, type BatchSize } from './batch-size.js';
+import type { Form } from './forms.js';
+import { describeQueue, queuesMemoryBytes } from './queue-memory.js';
+import { QuotaCheck, type Targets } from './quota-check.js';
+import { LOW_MEMORY, SendTargets } from './send-targets.js';
 
 /** Moves go on during a memory alarm, up to this multiple of the limit. */
 const MOVE_MEMORY_FACTOR = 1.25;
 /** How much the registry may grow during a memory alarm. */
 const ENTRY_ROOM = { part: 1 / 16, bytesMin: 64 * 1024 };
+const NO_TARGETS: Targets = [];
 
-/** Checks sends against size limits and resource alarms. It never blocks settling or consuming. */
+/** Decides whether messages may be stored, by the rules of their form (ADR-0099). It never blocks settling or consuming. */
 export class Admission implements StoredState {
   readonly #core: CoreContext;
-  /** Undefined unless a storage quota is configured. */
-  readonly quotas: QuotaCheck | undefined;
+  readonly #channels: Channels;
   /** Set when a stop begins to close connections. Definitions no longer change. */
   stopping = false;
   /** Set when they have closed. Messages are refused too. */
   draining = false;
-  /** The node's stored state when `check` last admitted a batch, or 0 for a move that cannot wait. */
-  #checkedBytes = 0;
-  /** What the source of that batch holds, if it is a move that can wait. */
-  #sourceBytes = 0;
-  /** The queues of that batch, if memory is short. */
-  #targets: SendTargets | undefined;
   /** Set during a memory alarm. */
   #otherBytesMax: number | undefined;
   /** Memory held outside the queues, by the registry. */
   otherBytes: () => number = () => 0;
 
-  constructor(core: CoreContext) {
+  constructor(core: CoreContext, channels: Channels) {
     this.#core = core;
-    this.quotas = core.storageQuotas && new QuotaCheck(core.storageQuotas);
+    this.#channels = channels;
   }
 
-  /** Estimated memory of message slots, non-durable bodies, channels, dedup ids and the registry. */
+  /** Estimated memory of the queues and the registry. */
   get memoryBytes(): number {
-    const { table, directory, dedupIds, groupStates } = this.#core.queues;
-    const { groupedQueues, byId } = directory;
-    return (
-      table.used * SLOT_BYTES +
-      table.memoryBytes +
-      table.memory.size * KEPT_MESSAGE_BYTES +
-      table.extras.size * EXTRAS_BYTES +
-      groupedQueues * QUEUE_BYTES +
-      (byId.size - groupedQueues) * GROUP_BYTES +
-      dedupIds.count * DEDUP_ID_BYTES +
-      groupStates.count * GROUP_STATE_BYTES +
-      this.otherBytes()
-    );
+    return queuesMemoryBytes(this.#core.queues) + this.otherBytes();
   }
 
   get unwrittenBytes(): number {
@@ -78,33 +54,14 @@ export class Admission implements StoredState {
       if (!queue.isGroup) yield describeQueue(queue.groupedQueue);
   }
 
-  /** The batch that `check` has just admitted is a move that can wait in its source, and so must not fill the memory through its target. */
-  allowWaiting(source: GroupedQueue | undefined): void {
-    this.#checkedBytes = this.#core.memory.storedBytes;
-    this.#sourceBytes = source === undefined ? 0 : describeQueue(source).bytes;
-  }
-
-  /**
-   * For the batch that `check` has just admitted: the refusal if memory is short and this queue is among its largest holders.
-   * `comingBytes` is what the batch's earlier messages add to the memory. In a batch that `isShared`, each queue counts by itself.
-   */
-  refusalFor(queue: GroupedQueue, comingBytes = 0, isShared = false): string | undefined {
-    const shareBytes = storedShareBytes(this.#checkedBytes + comingBytes, this.#core.limits.memoryBytesMax);
-    if (shareBytes === Infinity) return undefined;
-    // A source that is the larger holder is still emptied onto the disk.
-    const bytesMax = queue.settings.durable ? Math.max(shareBytes, this.#sourceBytes) : shareBytes;
-    if (isShared) return refusalOfOne(this.#core.memory, describeQueue(queue), bytesMax);
-    return (this.#targets ??= new SendTargets(this.#core.memory)).add(queue, describeQueue(queue), bytesMax);
-  }
-
   /** See `Broker.memoryRefusal`. A queue at its length limit cannot grow, so it is no reason. */
-  durableRefusal(messages: readonly OutgoingMessage[], channels: Pick<Channels, 'find'>): string | undefined {
+  durableRefusal(messages: readonly OutgoingMessage[]): string | undefined {
     const { memory, limits } = this.#core;
     const shareBytes = storedShareBytes(memory.storedBytes, limits.memoryBytesMax);
     if (shareBytes === Infinity) return undefined;
     const targets = new SendTargets(memory);
     for (const { channel, body } of messages) {
-      const queue = channels.find(channel)?.groupedQueue;
+      const queue = this.#channels.find(channel)?.groupedQueue;
       if (queue?.settings.durable !== true) continue;
       const { settings, limited } = queue;
       const isFull =
@@ -156,44 +113,55 @@ export class Admission implements StoredState {
   }
 
   /**
-   * Checks a batch and sizes it, counting shared content once. Throws `limit`, `unavailable`, `draining`. A move takes the place of
-   * stored messages. It passes a resource alarm while there is room, because those messages may be the alarm's cause.
-   * For `isShared`, see `SendOptions`.
+   * Makes the checks that concern a batch as a whole, and returns what makes the others. `source` is the queue from which the batch removes
+   * messages. Throws `limit`, `unavailable` and `draining`.
    */
-  check(messages: readonly OutgoingMessage[], isMove = false, isShared = false): number {
-    return this.checkSize(sizeOf(messages), isMove, isShared);
+  admit(form: Form, size: BatchSize, targets: Targets, source: ChannelName | undefined): AdmittedBatch {
+    const { limits, storageQuotas } = this.#core;
+    const checksSize = form.size === 'applies';
+    const bytes = size.bytes - size.sharedBytes;
+    if (form.stopping === 'applies' && this.draining) throw shuttingDown();
+    if (checksSize && size.count > limits.batchMax)
+      throw new TooLarge(`A batch may contain at most ${String(limits.batchMax)} messages`);
+    const alarm = form.alarm === 'applies' || form.alarm === 'while-room' ? this.resourceAlarm() : undefined;
+    if (alarm !== undefined && form.alarm === 'applies')
+      throw new BrokerError('unavailable', alarm, NOT_ADMITTED);
+    if (checksSize) this.#checkBytes(size);
+    if (alarm !== undefined && !this.#hasRoomToMove(bytes))
+      throw new BrokerError('unavailable', alarm, NOT_ADMITTED);
+    if (form.flood === 'applies' && crowdsOut(this.#core, bytes))
+      throw new BrokerError('unavailable', BEHIND, NOT_ADMITTED);
+    const quotas = storageQuotas && QuotaCheck.of(storageQuotas, form, targets, source);
+    const overQuota = hasQuotaPerMessage(form) ? undefined : quotas?.refusalOf(targets);
+    if (overQuota !== undefined) throw overQuota;
+    return new AdmittedBatch(this.#core, this.#channels, { form, bytes, source, quotas });
   }
 
-  /** Like `check`, for a batch that has been measured. */
-  checkSize(
-    { count, bytes, sharedBytes, largestBytes }: BatchSize,
-    isMove = false,
-    isShared = false,
-  ): number {
+  /** Like `admit`, for messages that the broker has already, and whose size is therefore not measured. */
+  admitStored(form: Form): AdmittedBatch {
+    return this.admit(form, NO_CONTENT, NO_TARGETS, undefined);
+  }
+
+  /** The quota's part of `admit`, for a caller that keeps a refused message and names no source. */
+  quotaRefusal(form: Form, targets: Targets): BrokerError | undefined {
+    const { storageQuotas } = this.#core;
+    return storageQuotas && QuotaCheck.of(storageQuotas, form, targets, undefined)?.refusalOf(targets);
+  }
+
+  /** The end of a deletion of one of these targets, if the form waits for that. The caller then begins again, because anything may have changed. */
+  deletionToAwait(form: Form, targets: Targets | undefined): Promise<void> | undefined {
+    return form.deletion === 'applies' ? this.#channels.deletionOf(targets) : undefined;
+  }
+
+  #checkBytes({ bytes, largestBytes }: BatchSize): void {
     const { limits } = this.#core;
-    if (this.draining) throw shuttingDown();
-    if (count > limits.batchMax) {
-      throw new TooLarge(`A batch may contain at most ${String(limits.batchMax)} messages`);
-    }
-    const resourceAlarm = this.resourceAlarm();
-    if (resourceAlarm !== undefined && !isMove)
-      throw new BrokerError('unavailable', resourceAlarm, NOT_ADMITTED);
     if (largestBytes > limits.messageBytesMax) {
       throw new TooLarge(`Message is too large: the limit is ${String(limits.messageBytesMax)} bytes`, {
         errorCode: 'message-too-large',
       });
     }
-    if (bytes > limits.batchBytesMax) {
+    if (bytes > limits.batchBytesMax)
       throw new TooLarge(`Batch is too large: the limit is ${String(limits.batchBytesMax)} bytes`);
-    }
-    if (resourceAlarm !== undefined && !this.#hasRoomToMove(bytes - sharedBytes))
-      throw new BrokerError('unavailable', resourceAlarm, NOT_ADMITTED);
-    if (!isMove && !isShared && crowdsOut(this.#core, bytes - sharedBytes))
-      throw new BrokerError('unavailable', BEHIND, NOT_ADMITTED);
-    this.#checkedBytes = isMove ? 0 : this.#core.memory.storedBytes;
-    this.#sourceBytes = 0;
-    this.#targets = undefined;
-    return bytes - sharedBytes;
   }
 
   #hasRoomToMove(bytes: number): boolean {
@@ -201,16 +169,4 @@ export class Admission implements StoredState {
     if (isBehind(this.#core) || this.#lacksMemory(MOVE_MEMORY_FACTOR)) return false;
     return journal.resourceAlarm === undefined || bytes < journal.moveRoomBytes;
   }
-}
-
-function describeQueue(queue: GroupedQueue): Holding {
-  const { base, ready, inFlight, delayed, members, dedup, settings } = queue;
-  const messages = ready + inFlight.size + delayed.count + base.arriving;
-  const bytes =
-    messages * SLOT_BYTES +
-    delayed.count * EXTRAS_BYTES +
-    members.size * GROUP_BYTES +
-    dedup.size * DEDUP_ID_BYTES +
-    (settings.durable ? 0 : queue.bytesInMemory + messages * KEPT_MESSAGE_BYTES);
-  return { kind: 'queue', name: base.name, bytes };
 }

@@ -2,6 +2,7 @@ import type { BrokerError } from '../../errors.js';
 import type { OutgoingMessage } from '../../message.js';
 import type { PositionMove } from '../../queue-types.js';
 import type { EntryWriter } from '../../records/entry-writer.js';
+import type { AdmittedBatch } from './admitted-batch.js';
 
 /** Log events that are written in the journal entry of a send: see `SendOptions.append`. */
 export interface EventsAlong {
@@ -30,8 +31,8 @@ export interface SourceAlong {
 
 /** Prepares the logs' part in the entry of a send. */
 export interface LogsAlong {
-  /** Throws `not-found` and the errors of an append. With `isChecked`, the rules of batch logs are not applied again. For `isMove`, see `Admission.check`. */
-  events(events: readonly OutgoingMessage[], isChecked: boolean, isMove: boolean): EventsAlong;
+  /** Throws `not-found` and the errors of an append. */
+  events(events: readonly OutgoingMessage[], admitted: AdmittedBatch): EventsAlong;
   /** Throws `lease-lost`. */
   positions(moves: readonly PositionMove[]): SourceAlong;
 }

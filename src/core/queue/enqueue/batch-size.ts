@@ -10,6 +10,8 @@ export interface BatchSize {
   readonly largestBytes: number;
 }
 
+export const NO_CONTENT: BatchSize = { count: 0, bytes: 0, sharedBytes: 0, largestBytes: 0 };
+
 export function sizeOf(messages: readonly OutgoingMessage[]): BatchSize {
   let bytes = 0;
   let sharedBytes = 0;

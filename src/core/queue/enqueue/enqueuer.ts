@@ -1,15 +1,19 @@
 import { countDrops } from '../reports/drops.js';
-import { isInternalSubscriptionName } from '../../channel-name.js';
+import { isInternalSubscriptionName, type ChannelName } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
 import { BrokerError, NOT_ADMITTED } from '../../errors.js';
 import { sharesContent, type OutgoingMessage } from '../../message.js';
 import { AcksAlong } from './acks-along.js';
 import { NOTHING_ALONG, type Along, type EventsAlong, type LogsAlong, type SourceAlong } from './along.js';
 import type { Admission } from './admission.js';
+import type { AdmittedBatch } from './admitted-batch.js';
+import { sizeOf } from './batch-size.js';
 import { checkReservation, isRestorable } from './early-entries.js';
 import { ReusedRecord, setExtras } from './enqueue-record.js';
 import { EnqueueWriter } from './enqueue-writer.js';
-import { isLimited, queueIsFull } from '../state/bounds.js';
+import type { Form } from './forms.js';
+import type { SendDetails } from './send-form.js';
+import { queueIsFull } from '../state/bounds.js';
 import type { Channels } from '../state/channels.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import type { EarlyDelivery } from '../dispatch/early-deliveries.js';
@@ -17,11 +21,10 @@ import type { DedupEntry, Queue } from '../state/grouped-queue.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { mayBePatient, PatientSend } from './patient-send.js';
 import { Acceptance, SendOperation } from './send-operation.js';
-import type { SendOptions, SendOutcome, SendResult } from '../../queue-types.js';
+import type { SendOutcome, SendResult } from '../../queue-types.js';
 import type { EnqueueRecord } from '../../records/records.js';
 import { reportSent } from '../reports/enqueues.js';
 import { isReporting, placeNamed } from '../reports/reporting.js';
-import { Rooms } from '../state/room.js';
 import { addEarlierDeliveries } from '../dead-letter/earlier-deliveries.js';
 
 /** Estimated bytes that an entry needs for each message, besides its content. */
@@ -35,7 +38,6 @@ export class Enqueuer {
   readonly #admission: Admission;
   readonly #dispatcher: Dispatcher;
   readonly #writer: EnqueueWriter;
-  readonly #rooms: Rooms;
   readonly #record = new ReusedRecord();
   // For the current batch: how many records it wrote, and whether the entry must be synced before the answer.
   #records = 0;
@@ -48,7 +50,6 @@ export class Enqueuer {
     parts: { channels: Channels; deadLetters: DeadLetters; admission: Admission; dispatcher: Dispatcher },
   ) {
     this.#core = core;
-    this.#rooms = new Rooms(core);
     this.#writer = new EnqueueWriter(core);
     this.#channels = parts.channels;
     this.#deadLetters = parts.deadLetters;
@@ -56,18 +57,25 @@ export class Enqueuer {
     this.#dispatcher = parts.dispatcher;
   }
 
-  send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
+  send(
+    messages: readonly OutgoingMessage[],
+    options: SendDetails,
+    form: Form,
+  ): Promise<readonly SendOutcome[]> {
     const now = this.#core.clock.now();
-    const bytes = this.#admission.check(messages, isMove(options), options.isShared);
-    this.#admission.quotas?.check(messages, options);
+    const source = options.acks?.[0]?.channel;
+    const admitted = this.#admission.admit(form, sizeOf(messages), messages, source);
+    const appended = this.#admitEvents(options, form);
+    const { bytes } = admitted;
     const outcomes = new Array<SendOutcome>(messages.length);
-    this.#channels.outboxPort?.sortMessages(messages, outcomes, options.transfer !== undefined);
-    this.#noteWaiting(options);
-    const duplicates = this.#decide(messages, options, outcomes, now);
-    const along = this.#along(options, outcomes);
+    this.#channels.outboxPort?.sortMessages(messages, outcomes, form);
+    const duplicates = this.#decide(messages, admitted, outcomes, {
+      now,
+      mayDrop: options.transfer?.mayDrop,
+    });
+    if (options.allOrNothing === true) refuseAllForOne(outcomes);
+    const along = this.#along(options, outcomes, appended);
     const { acks, events } = along;
-    // The events were admitted as a batch of their own.
-    if (events !== undefined) this.#noteWaiting(options);
     // The remove records must follow the deferred records of their deliveries.
     if (acks !== undefined) this.#core.pipeline.flushDeferred();
     this.#records = 0;
@@ -109,6 +117,14 @@ export class Enqueuer {
     return done;
   }
 
+  /** The events of a send are a batch of their own, which no quota refuses in part. */
+  #admitEvents({ append, acks }: SendDetails, form: Form): AdmittedBatch | undefined {
+    if (append === undefined || append.length === 0) return undefined;
+    const admitted = this.#admission.admit(form, sizeOf(append), append, acks?.[0]?.channel);
+    for (const { channel } of append) admitted.requireQuota(channel);
+    return admitted;
+  }
+
   /** Whether a send must end after a pending deletion, so that its sender learns that the queue is gone. */
   #awaitsDeletion(outcomes: readonly SendOutcome[]): boolean {
     const { beingDeleted } = this.#channels;
@@ -116,10 +132,10 @@ export class Enqueuer {
   }
 
   /** The first step for the sends of a commit. It accepts all of them, or throws the error of one. */
-  admitAll(messages: readonly OutgoingMessage[]): SendOutcome[] {
+  admitAll(messages: readonly OutgoingMessage[], admitted: AdmittedBatch): SendOutcome[] {
     const outcomes = new Array<SendOutcome>(messages.length);
-    this.#channels.outboxPort?.sortMessages(messages, outcomes);
-    this.#decide(messages, {}, outcomes, this.#core.clock.now());
+    this.#channels.outboxPort?.sortMessages(messages, outcomes, admitted.form);
+    this.#decide(messages, admitted, outcomes, { now: this.#core.clock.now(), mayDrop: undefined });
     for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
     return outcomes;
   }
@@ -151,7 +167,7 @@ export class Enqueuer {
   #early(
     messages: readonly OutgoingMessage[],
     outcomes: readonly SendOutcome[],
-    { call }: SendOptions,
+    { call }: SendDetails,
   ): readonly Acceptance[] {
     const early: Acceptance[] = [];
     for (const outcome of outcomes)
@@ -167,7 +183,7 @@ export class Enqueuer {
     operation: SendOperation,
     early: readonly Acceptance[],
     synced: boolean,
-    { call }: SendOptions,
+    { call }: SendDetails,
   ): void {
     const { pipeline, queues, calls } = this.#core;
     calls.record(pipeline.main, call, operation.outcomes);
@@ -226,7 +242,7 @@ export class Enqueuer {
   }
 
   /** The acks and events that accompany a batch, unless the whole batch was rejected. */
-  #along(options: SendOptions, outcomes: readonly SendOutcome[]): Along {
+  #along(options: SendDetails, outcomes: readonly SendOutcome[], appended: AdmittedBatch | undefined): Along {
     const { acks = [], append = [], transfer } = options;
     const refused =
       outcomes[0]?.ok === false && (options.allOrNothing === true || hasNoTarget(outcomes, options));
@@ -237,7 +253,7 @@ export class Enqueuer {
         acks.length > 0
           ? new AcksAlong(this.#core, acks, options)
           : transfer && this.logsAlong?.positions(transfer.positions),
-      events: append.length === 0 ? undefined : this.logsAlong?.events(append, isTransfer, isMove(options)),
+      events: appended && this.logsAlong?.events(append, appended),
       isTransfer,
     };
   }
@@ -260,13 +276,12 @@ export class Enqueuer {
   /** Marks each message as accepted, rejected or a duplicate. Returns whether there are duplicates. */
   #decide(
     messages: readonly OutgoingMessage[],
-    options: SendOptions,
+    admitted: AdmittedBatch,
     outcomes: SendOutcome[],
-    now: number,
+    { now, mayDrop }: { readonly now: number; readonly mayDrop: readonly ChannelName[] | undefined },
   ): boolean {
-    this.#rooms.clear();
-    const isTransfer = options.transfer !== undefined;
-    let refused: BrokerError | undefined;
+    const { form } = admitted;
+    const refusesAsIfFull = form.largeHolder === 'transient-only';
     let duplicates = false;
     let last: Queue | undefined;
     let lastName: string | undefined;
@@ -274,40 +289,37 @@ export class Enqueuer {
     let memoryRefusal: string | undefined;
     for (let i = 0; i < messages.length; i++) {
       const message = messages[i] as OutgoingMessage;
-      const error = options.quotas === 'each' && this.#admission.quotas?.refusalFor(message.channel);
-      if (error) {
+      const error = admitted.ownQuotaRefusal(message.channel);
+      if (error !== undefined) {
         outcomes[i] = { ok: false, error };
         continue;
       }
       // Messages for other partitions already have an outcome.
-      const remote = this.#channels.outboxPort === undefined ? undefined : outcomes[i];
-      if (remote !== undefined) {
-        if (!remote.ok) refused = remote.error;
-        continue;
-      }
+      if (this.#channels.outboxPort !== undefined && outcomes[i] !== undefined) continue;
       try {
         if (message.channel !== lastName || last === undefined || last.deleted) {
-          last = this.#channels.forEnqueue(message.channel, options.createMissing === true);
+          last = admitted.queueFor(message.channel);
           lastName = message.channel;
         }
-        const { durable } = last.groupedQueue.settings;
-        if (!durable || options.isShared !== true) {
-          memoryRefusal = this.#admission.refusalFor(last.groupedQueue, keptBytes, options.isShared);
-          if (memoryRefusal !== undefined && options.isShared === true)
-            this.#deadLetters.refuse(last, message);
-          if (memoryRefusal !== undefined) throw new BrokerError('limit', memoryRefusal);
-          if (!durable && message.copyOf === undefined) keptBytes += message.body.length;
+        memoryRefusal = admitted.memoryRefusal(last.groupedQueue, keptBytes);
+        if (memoryRefusal !== undefined && refusesAsIfFull) this.#deadLetters.refuse(last, message);
+        if (memoryRefusal !== undefined) throw new BrokerError('limit', memoryRefusal);
+        if (!last.groupedQueue.settings.durable && message.copyOf === undefined)
+          keptBytes += message.body.length;
+        if (!admitted.hasRoom(last, message, mayDrop)) {
+          this.#deadLetters.refuse(last, message);
+          throw queueIsFull(last.name);
         }
-        this.#checkRoom(last, message, options.transfer);
         const known = this.#core.queues.dedupIds.recall(last.groupedQueue, message.dedupId, now);
         if (known !== undefined) duplicates = true;
         outcomes[i] = known === undefined ? new Acceptance(last, message) : duplicateOf(known);
       } catch (caught) {
         // The whole send fails, so that no topic confirms a message that one of its queues lacks.
-        if (memoryRefusal !== undefined && options.isShared !== true)
+        if (memoryRefusal !== undefined && !refusesAsIfFull)
           throw new BrokerError('unavailable', memoryRefusal, NOT_ADMITTED);
-        refused = BrokerError.from(caught);
-        if (isTransfer && (refused.kind === 'limit' || refused.errorCode === 'no-room')) throw refused;
+        const refused = BrokerError.from(caught);
+        if (form.room === 'lossless' && (refused.kind === 'limit' || refused.errorCode === 'no-room'))
+          throw refused;
         // A topic goes on without a subscriber's full queue. For a route's, it must refuse the publish, as it does during an alarm.
         if (refused.kind === 'limit' && isInternalSubscriptionName(message.channel))
           throw new BrokerError(
@@ -318,27 +330,7 @@ export class Enqueuer {
         outcomes[i] = { ok: false, error: refused };
       }
     }
-    if (refused !== undefined && options.allOrNothing === true) {
-      for (let i = 0; i < outcomes.length; i++) {
-        if (outcomes[i]?.ok === true) outcomes[i] = { ok: false, error: refused };
-      }
-    }
     return duplicates;
-  }
-
-  #noteWaiting(options: SendOptions): void {
-    if (!canWait(options)) return;
-    const source = options.acks?.[0]?.channel;
-    this.#admission.allowWaiting(source && this.#core.queues.byName.get(source)?.groupedQueue);
-  }
-
-  #checkRoom(queue: Queue, message: OutgoingMessage, transfer: SendOptions['transfer']): void {
-    const { groupedQueue } = queue;
-    if (!isLimited(groupedQueue.settings)) return;
-    const isLossless = transfer !== undefined && transfer.mayDrop?.includes(groupedQueue.base.name) !== true;
-    if (this.#rooms.admits(groupedQueue, message, isLossless)) return;
-    this.#deadLetters.refuse(queue, message);
-    throw queueIsFull(queue.name);
   }
 
   /** Writes the entry and allocates slots. Their positions are offsets until the entry is appended. */
@@ -441,22 +433,20 @@ export class Enqueuer {
 
 const NOBODY: readonly Acceptance[] = [];
 
-/** A route or shovel keeps what is refused in its source, which is better than raising the memory alarm. */
-function canWait({ transfer, isMove, isShared }: SendOptions): boolean {
-  return transfer !== undefined || (isMove === true && isShared !== true);
+/** See `SendOptions.allOrNothing`. */
+function refuseAllForOne(outcomes: SendOutcome[]): void {
+  const refusal = outcomes.findLast(({ ok }) => !ok);
+  if (refusal === undefined) return;
+  for (let i = 0; i < outcomes.length; i++) if (outcomes[i]?.ok === true) outcomes[i] = refusal;
 }
 
 /** A worker's move whose queues have all been deleted. The worker routes it again. */
-function hasNoTarget(outcomes: readonly SendOutcome[], { onlyAsLeader, append = [] }: SendOptions): boolean {
+function hasNoTarget(outcomes: readonly SendOutcome[], { onlyAsLeader, append = [] }: SendDetails): boolean {
   return (
     onlyAsLeader === true &&
     append.length === 0 &&
     outcomes.every((one) => !one.ok && one.error.kind === 'not-found')
   );
-}
-
-function isMove(options: SendOptions): boolean {
-  return options.isMove ?? (options.acks?.length ?? 0) > 0;
 }
 
 function duplicateOf(known: DedupEntry): SendResult {

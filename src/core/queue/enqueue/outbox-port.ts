@@ -4,6 +4,7 @@ import type { AppendResult } from '../../log-types.js';
 import type { MessagePolicy, OutgoingMessage, Provenance } from '../../message.js';
 import type { EnqueueRecord } from '../../records/records.js';
 import type { Queue } from '../state/grouped-queue.js';
+import type { Form } from './forms.js';
 import type { Acceptance } from './send-operation.js';
 import type { QueueSettings, SendOutcome } from '../../queue-types.js';
 
@@ -71,19 +72,19 @@ export interface OutboxPort {
   isStale(): boolean;
   /** Throws `precondition` when one of them is in another partition. */
   requireHere(queue: ChannelName, log: ChannelName | undefined): void;
-  /** Sets the outcomes of messages for other partitions. Throws `unavailable` if an outbox is full. With `hasRoom`, a full queue takes them too. */
-  sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[], hasRoom?: boolean): void;
+  /** Sets the outcomes of messages for other partitions. Throws `unavailable` if an outbox is full. */
+  sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[], form: Form): void;
   isRemote(outcome: Acceptance): outcome is OutboxAcceptance;
-  /** Undefined if all events are local. If `refusable`, a full outbox throws `unavailable`. */
-  sortEvents(events: readonly OutgoingMessage[], refusable: boolean): PartedEvents | undefined;
-  /** The address for a moved message. A missing queue throws `not-found` unless `createMissing`. */
-  forMove(queue: ChannelName, createMissing: boolean): Address | undefined;
+  /** Undefined if all events are local. Throws `unavailable` if an outbox is full. */
+  sortEvents(events: readonly OutgoingMessage[], form: Form): PartedEvents | undefined;
+  /** The address for a moved message. A missing queue throws `not-found` unless the form creates it. */
+  forMove(queue: ChannelName, form: Pick<Form, 'missingTarget'>): Address | undefined;
   /** The address for a message that is moved to a queue that `isBeingDeleted`. It waits for the outcome, and creates the queue if that is gone. */
   afterDeletion(queue: ChannelName): Address | undefined;
   /** The address for a route's copy. One for a channel that `isBeingDeleted` waits in an outbox for the outcome. */
   forDeadLetter(copy: DeadLetterCopy): Address | undefined;
-  /** The address for fan-out copies. If `refusable`, a full outbox throws `unavailable`. */
-  forCopies(queue: ChannelName, refusable: boolean): Address | undefined;
+  /** The address for fan-out copies. Throws `unavailable` if the outbox is full. */
+  forCopies(queue: ChannelName, form: Form): Address | undefined;
   /** The address of a message group, in the same outbox. Throws `invalid-argument`. */
   within(address: Address, channel: ChannelName): Address;
   /** The enqueue record of an outbox message, for the main entry. `at` is its enqueue time. */

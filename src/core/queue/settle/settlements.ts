@@ -242,9 +242,9 @@ export class Settlements {
             reRoutedFrom: queue.name,
             keepExpiry: true,
             keepLimit: true,
-            createMissing: false,
+            form: 'move',
             cause: report,
-          };
+          } as const;
           note(later, this.#mover.move(queue, slot, order));
         }
     }

@@ -1,0 +1,137 @@
+import { storedShareBytes } from '../../../base/memory/stored-share.js';
+import type { ChannelName } from '../../channel-name.js';
+import type { CoreContext } from '../../core-context.js';
+import { BrokerError } from '../../errors.js';
+import type { OutgoingMessage } from '../../message.js';
+import type { MessageView } from '../../message-codec.js';
+import { isLimited } from '../state/bounds.js';
+import type { Channels } from '../state/channels.js';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
+import { refusesDeadLetter, Rooms } from '../state/room.js';
+import type { Form } from './forms.js';
+import type { Address } from './outbox-port.js';
+import { describeQueue } from './queue-memory.js';
+import type { QuotaCheck } from './quota-check.js';
+import { refusalOfOne, SendTargets } from './send-targets.js';
+
+/** Where a message is stored next: in its target, or with an `address` in the outbox for that. */
+export interface Destination {
+  readonly queue: Queue;
+  readonly address: Address | undefined;
+}
+
+interface Batch {
+  readonly form: Form;
+  readonly bytes: number;
+  readonly source: ChannelName | undefined;
+  readonly quotas: QuotaCheck | undefined;
+}
+
+/**
+ * A batch that has passed `Admission.admit`. It makes the checks that depend on each message's target, as far as its form has them. It is
+ * valid only in the tick in which it was made.
+ */
+export class AdmittedBatch {
+  readonly form: Form;
+  /** The size of its content, with shared content counted once. */
+  readonly bytes: number;
+  readonly #core: CoreContext;
+  readonly #channels: Channels;
+  readonly #source: ChannelName | undefined;
+  readonly #quotas: QuotaCheck | undefined;
+  /** The node's stored state when the batch began. */
+  readonly #storedBytes: number;
+  /** Its queues, if memory is short. */
+  #holders: SendTargets | undefined;
+  #rooms: Rooms | undefined;
+
+  constructor(core: CoreContext, channels: Channels, { form, bytes, source, quotas }: Batch) {
+    this.form = form;
+    this.bytes = bytes;
+    this.#core = core;
+    this.#channels = channels;
+    this.#source = source;
+    this.#quotas = quotas;
+    this.#storedBytes = form.largeHolder === 'skip' ? 0 : core.memory.storedBytes;
+  }
+
+  /** The queue or message group in this partition. Throws `not-found`, and the errors of `requireNoDeletion`. */
+  queueFor(channel: ChannelName): Queue {
+    this.requireNoDeletion(channel);
+    return this.#channels.forEnqueue(channel, this.form.missingTarget === 'create');
+  }
+
+  /** Like `queueFor`, for a stored message whose target may be in any partition. */
+  destinationOf(channel: ChannelName): Destination {
+    const { outboxPort } = this.#channels;
+    const address = outboxPort?.afterDeletion(channel) ?? outboxPort?.forMove(channel, this.form);
+    return { queue: address?.outbox ?? this.queueFor(channel), address };
+  }
+
+  /** Throws `unavailable` if the caller has not waited for `Admission.deletionToAwait`, so the message is not deleted with its target. */
+  requireNoDeletion(channel: ChannelName): void {
+    if (this.form.deletion !== 'applies' || this.#channels.beingDeleted.size === 0) return;
+    if (this.#channels.deletionOf([{ channel }]) !== undefined)
+      throw new BrokerError('unavailable', `Channel '${channel}' is being deleted`);
+  }
+
+  /** The refusal of one message, if the form lets the rest of the batch go on. `admit` has checked the targets of other forms. */
+  ownQuotaRefusal(channel: ChannelName): BrokerError | undefined {
+    return this.#quotas !== undefined && hasQuotaPerMessage(this.form)
+      ? this.#quotas.refusalOf([{ channel }])
+      : undefined;
+  }
+
+  /** For a target whose refusal fails the whole batch, such as a log or one of its subscribers. */
+  requireQuota(channel: ChannelName): void {
+    const refusal = this.#quotas?.refusalOf([{ channel }]);
+    if (refusal !== undefined) throw refusal;
+  }
+
+  /** The refusal if memory is short and this queue is among its largest holders. `comingBytes` is what earlier messages of the batch add. */
+  memoryRefusal(queue: GroupedQueue, comingBytes: number): string | undefined {
+    const { largeHolder } = this.form;
+    if (largeHolder === 'skip') return undefined;
+    const { memory, limits } = this.#core;
+    const shareBytes = storedShareBytes(this.#storedBytes + comingBytes, limits.memoryBytesMax);
+    if (shareBytes === Infinity) return undefined;
+    const { durable } = queue.settings;
+    if (largeHolder === 'transient-only')
+      return durable ? undefined : refusalOfOne(memory, describeQueue(queue), shareBytes);
+    // A source that is the larger holder is still emptied onto the disk.
+    const sourceBytes = largeHolder === 'unless-source-is-larger' && durable ? this.#sourceBytes() : 0;
+    this.#holders ??= new SendTargets(memory);
+    return this.#holders.add(queue, describeQueue(queue), Math.max(shareBytes, sourceBytes));
+  }
+
+  #sourceBytes(): number {
+    const source = this.#source && this.#core.queues.byName.get(this.#source);
+    return source ? describeQueue(source.groupedQueue).bytes : 0;
+  }
+
+  /** Whether `hasRoom` can refuse a message for this queue. */
+  checksRoomIn({ settings }: GroupedQueue): boolean {
+    return this.form.room !== 'skip' && isLimited(settings);
+  }
+
+  /**
+   * Whether a queue takes the message under its length limits. Ask once for each message. A lossless form throws `no-room` instead, except
+   * for the queues in `mayDrop`.
+   */
+  hasRoom(
+    queue: Queue,
+    message: OutgoingMessage | MessageView,
+    mayDrop: readonly ChannelName[] | undefined,
+  ): boolean {
+    const { groupedQueue } = queue;
+    if (!this.checksRoomIn(groupedQueue)) return true;
+    const { room } = this.form;
+    if (room === 'without-held') return !refusesDeadLetter(this.#core, queue, message);
+    const isLossless = room === 'lossless' && mayDrop?.includes(groupedQueue.base.name) !== true;
+    return (this.#rooms ??= new Rooms(this.#core)).admits(groupedQueue, message, isLossless);
+  }
+}
+
+export function hasQuotaPerMessage({ quota }: Form): boolean {
+  return quota === 'per-message' || quota === 'per-message-up-to-twice';
+}
