@@ -66,6 +66,16 @@ export function hungry(consumer: ConsumerState): boolean {
   return !consumer.cancelled && pauseOf(consumer) === undefined;
 }
 
+function wantsAnyMessage(consumer: ConsumerState): boolean {
+  return consumer.selection === undefined && consumer.only === undefined && wantedBy(consumer) > 0;
+}
+
+/** Whether a consumer waits for a paused one of higher priority. Unwritten output lets other connections go first, as in RabbitMQ. */
+function holdsBack(paused: ConsumerState, other: ConsumerState): boolean {
+  if (paused.priority <= other.priority) return false;
+  return paused.recipient === other.recipient || pauseOf(paused) === 'loading';
+}
+
 interface Line {
   readonly priority: number;
   readonly consumers: LinkedList<ConsumerState>;
@@ -116,13 +126,18 @@ export class Rotation {
 
   /** The consumer whose turn it is. Call it only if there is a message to offer. */
   next(mayTake: (consumer: ConsumerState) => boolean): ConsumerState | undefined {
+    let awaited: ConsumerState[] | undefined;
     for (let i = 0; i < this.#lines.length;) {
       const { consumers } = this.#lines[i] as Line;
       for (let link = consumers.first; link !== undefined;) {
         const consumer = link.value;
         link = link.next;
         if (consumer.credit <= 0) this.#leave(consumer);
-        else if (hungry(consumer) && mayTake(consumer)) return consumer;
+        else if (hungry(consumer)) {
+          if (mayTake(consumer) && awaited?.some((other) => holdsBack(other, consumer)) !== true)
+            return consumer;
+        } else if (i < this.#lines.length - 1 && wantsAnyMessage(consumer) && mayTake(consumer))
+          (awaited ??= []).push(consumer);
       }
       // An empty line has been removed.
       if (consumers.size > 0) i++;

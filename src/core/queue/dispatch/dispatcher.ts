@@ -5,13 +5,12 @@ import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
 import { isFarBehind, refuseWhenFarBehind } from '../state/backlog.js';
 import { DamagedSlots, type Bodies } from '../state/bodies.js';
-import { dropsHead } from '../state/bounds.js';
+import { ArrivalOrder } from './arrival-order.js';
 import type { Channels, ConsumePlace } from '../state/channels.js';
 import { Consumers } from './consumers.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import type { EarlyDelivery } from './early-deliveries.js';
 import type { Effects } from '../state/effects.js';
-import { hasWaitingConsumer } from '../state/demand.js';
 import type { GroupedQueue, Queue, Sorter } from '../state/grouped-queue.js';
 import { GroupSorter } from './group-sorter.js';
 import { Leases } from './leases.js';
@@ -19,7 +18,6 @@ import { hasLeftovers, Leftovers } from './leftovers.js';
 import { PausedQueues } from './paused-queues.js';
 import { stillFinished, type Stop } from '../state/pauses.js';
 import type { QueueLocks } from '../locks/held-lock.js';
-import { State } from '../state/message-table.js';
 import type { PickLimits } from './picker.js';
 import { Picker } from './picker.js';
 import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../../queue-types.js';
@@ -50,6 +48,7 @@ export class Dispatcher {
   });
   readonly #paused: PausedQueues;
   readonly #leftovers: Leftovers;
+  readonly #arrivalOrder: ArrivalOrder;
   #serving = false;
   #servesSoon = false;
   /** Serves those who wait for a group of this queue, or in a locked one. */
@@ -70,6 +69,10 @@ export class Dispatcher {
     };
     this.#paused = new PausedQueues(core, serveDirty);
     this.#leftovers = new Leftovers(core, parts.deadLetters, this.#postponed);
+    this.#arrivalOrder = new ArrivalOrder(core, {
+      leftovers: this.#leftovers,
+      serve: (groupedQueue) => this.#paused.report(groupedQueue, this.#serve(groupedQueue)),
+    });
     this.#selections = new Selections({ core, bodies: this.#bodies, serveDirty });
     this.#newSorter = (groupedQueue) => new GroupSorter({ ...parts, core, serveDirty }, groupedQueue);
     this.#unreadable = new UnreadableBodies(core, this.#picker, serveDirty);
@@ -136,39 +139,13 @@ export class Dispatcher {
       store.dirty = [];
       for (const groupedQueue of groupedQueues) {
         groupedQueue.dirty = false;
-        if (groupedQueue.newlyEnqueued !== undefined)
-          this.#serveNewlyEnqueued(groupedQueue, groupedQueue.newlyEnqueued);
-        this.#paused.report(groupedQueue, this.#serve(groupedQueue));
+        if (groupedQueue.newlyEnqueued === undefined)
+          this.#paused.report(groupedQueue, this.#serve(groupedQueue));
+        else this.#arrivalOrder.serve(groupedQueue, groupedQueue.newlyEnqueued);
         if (hasLeftovers(groupedQueue)) (withLeftovers ??= new Set()).add(groupedQueue);
       }
     }
     return withLeftovers;
-  }
-
-  /**
-   * A priority counts only among waiting messages. So those that were enqueued together are offered to consumers, and counted against
-   * the length limit, in the order in which they were sent. The same goes for those that may push expired messages to the front.
-   */
-  #serveNewlyEnqueued(groupedQueue: GroupedQueue, newlyEnqueued: readonly number[]): void {
-    const store = this.#core.queues;
-    const { table } = store;
-    const { base, priorityTurns, expiry } = groupedQueue;
-    groupedQueue.newlyEnqueued = undefined;
-    const level = table.priority(newlyEnqueued[0] as number);
-    const mayUncoverExpired = expiry !== undefined && groupedQueue.grown.size > 0 && table.extras.size > 0;
-    if (!mayUncoverExpired && newlyEnqueued.every((slot) => table.priority(slot) === level)) return;
-    const hasExpired = expiry !== undefined && newlyEnqueued.some((slot) => store.isExpiredOnArrival(slot));
-    if (!hasExpired && !hasWaitingConsumer(groupedQueue) && !dropsHead(groupedQueue.settings)) return;
-    const slots = [...new Set(newlyEnqueued)].filter(
-      (slot) => table.state(slot) === State.ready && table.queue(slot) === base.id,
-    );
-    for (const slot of slots) store.pick(base, slot);
-    groupedQueue.priorityTurns = priorityTurns;
-    for (const slot of slots) {
-      this.#picker.putBack([slot]);
-      const finished = this.#paused.report(groupedQueue, this.#serve(groupedQueue));
-      if (finished !== undefined && !base.deleted) this.#leftovers.removeAfter(finished, slot);
-    }
   }
 
   receive(place: ConsumePlace, request: ReceiveRequest): Promise<readonly Delivery[]> {

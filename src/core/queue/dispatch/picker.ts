@@ -23,7 +23,7 @@ export interface PickLimits {
 /** At least one slot, or why there is none. */
 export type Picked = number[] | Stop;
 
-/** What `takeFront` returns in place of a slot. */
+/** What `Picker.#front` returns in place of a slot. */
 const NONE = -1;
 const TOO_MANY_EXPIRED = -2;
 
@@ -89,14 +89,14 @@ export class Picker {
         ? before + Math.ceil((limits.batchRoom - before) / (groupedQueue.ringSize + 1))
         : mostOf(member, limits, before);
       while (slots.length < most) {
-        slot = this.#takeFront(member, undefined, limits.isMove);
+        slot = this.#front(member, undefined, limits.isMove);
         if (slot < 0) break;
         const length = this.#core.queues.table.length(slot);
         if (slots.length > 0 && bytes + length > limits.maxBytes) {
-          this.#core.queues.putBack(member, slot);
           bytes = Infinity;
           break;
         }
+        this.#core.queues.pick(member, slot);
         slots.push(slot);
         bytes += length;
       }
@@ -122,14 +122,12 @@ export class Picker {
       while (member.eligible && (only ?? member.name) === member.name) {
         if (slots.length >= max || selection.paused !== undefined)
           return slots.length > 0 ? slots : 'selecting';
-        const slot = this.#takeFront(member, selection);
+        const slot = this.#front(member, selection);
         if (slot < 0) break;
         member.batch = undefined;
         bytes += queues.table.length(slot);
-        if (slots.length > 0 && bytes > maxBytes) {
-          queues.putBack(member, slot);
-          return slots;
-        }
+        if (slots.length > 0 && bytes > maxBytes) return slots;
+        queues.pick(member, slot);
         slots.push(slot);
       }
     }
@@ -145,14 +143,12 @@ export class Picker {
     const slots: number[] = [];
     const { queues } = this.#core;
     for (let bytes = 0; slots.length < max;) {
-      const slot = this.#takeFront(group);
+      const slot = this.#front(group);
       if (slot === TOO_MANY_EXPIRED && slots.length === 0) return 'expiring';
       if (slot < 0) break;
       bytes += queues.table.length(slot);
-      if (slots.length > 0 && bytes > maxBytes) {
-        queues.putBack(group, slot);
-        break;
-      }
+      if (slots.length > 0 && bytes > maxBytes) break;
+      queues.pick(group, slot);
       slots.push(slot);
     }
     return slots.length > 0 ? slots : 'finished';
@@ -165,10 +161,9 @@ export class Picker {
     return orderedBatch(slots.slice(start).map((slot) => table.sequence(slot)));
   }
 
-  /** Picks the first deliverable message, or returns a negative number. */
-  #takeFront(queue: Queue, selection?: Selection, isMove = false): number {
-    const store = this.#core.queues;
-    const { table } = store;
+  /** The first deliverable message, or a negative number. It removes those before it. */
+  #front(queue: Queue, selection?: Selection, isMove = false): number {
+    const { table } = this.#core.queues;
     const { retentionMs } = queue.groupedQueue.settings;
     const { expiry } = queue.groupedQueue;
     for (;;) {
@@ -192,7 +187,6 @@ export class Picker {
         void this.#deadLetters.moveToDeadLetter(queue, slot, 'max-receives');
         continue;
       }
-      store.pick(queue, slot);
       return slot;
     }
   }

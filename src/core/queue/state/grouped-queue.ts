@@ -314,7 +314,7 @@ export class GroupedQueue extends MeteredChannel {
   expected: ExpectedArrivals | undefined;
   /** The sum of its members' `unsyncedAcks`. */
   unsyncedAcks = 0;
-  /** In a queue with priorities or expiry at the front: the slots that have been enqueued since it was last served. */
+  /** In a queue with priorities or expiry at the front: the slots that have been enqueued since its dispatch last finished. */
   newlyEnqueued: number[] | undefined;
   /** Whether it is on the list of queues to dispatch from at the end of this tick. */
   dirty = false;

@@ -3,14 +3,24 @@
  * A queue that pauses must deliver, keep, refuse and dead-letter the same messages as a plain queue that does not.
  */
 import { describe, expect, it } from 'vitest';
-import { RULES } from './rules.js';
+import { RULES, type Rule } from './rules.js';
 import { plain, RECEIVERS, run } from './run.js';
-import { SCENARIOS } from './scenarios.js';
+import { SCENARIOS, type ReceiverKind, type Scenario } from './scenarios.js';
+
+/**
+ * Priorities have no effect in a queue with group keys, so a plain queue is no reference for them. Receives get the highest priorities
+ * of whatever is ready together, so a pause rightly changes which messages those are.
+ */
+function rulesFor({ settings }: Scenario, receiver: ReceiverKind): [string, Rule][] {
+  const keepsSendOrder =
+    settings?.groupKey === undefined && (receiver === 'consumer' || receiver === 'nobody');
+  return [...RULES].filter(([, { hasPriorities }]) => !hasPriorities || keepsSendOrder);
+}
 
 describe.each(Object.entries(SCENARIOS))('a pause for %s', (_, scenarios) => {
   for (const scenario of scenarios)
     for (const receiver of scenario.receivers ?? RECEIVERS)
-      it.each([...RULES])(`${scenario.name}, ${receiver}: %s`, async (_name, rule) => {
+      it.each(rulesFor(scenario, receiver))(`${scenario.name}, ${receiver}: %s`, async (_name, rule) => {
         const expected = await run({ scenario: plain(scenario), rule, receiver }, false);
         const found = await run({ scenario, rule, receiver }, true);
         if (receiver !== 'nobody') expect(expected.delivered.length).toBeGreaterThan(0);

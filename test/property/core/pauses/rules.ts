@@ -11,6 +11,8 @@ export const PAUSE_MS = 1500;
 export interface Rule {
   readonly settings: Partial<QueueSettings>;
   readonly policy?: OutgoingMessage['policy'];
+  /** The messages have different priorities. */
+  readonly hasPriorities?: true;
   /** `requeue`: messages are sent, and during the pause another receiver returns one. */
   readonly arrival?: 'dead letters' | 'requeue';
 }
@@ -54,6 +56,11 @@ export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
   ...OVERFLOWS.flatMap(overflowRules),
   ...EXPIRIES.flatMap(expiryRules),
   ['a TTL of 0 for dead letters', { settings: { messageTtlMs: NOTHING }, arrival: 'dead letters' }],
+  ['drop-head with priorities', { settings: { maxLength: LIMIT, maxPriority: 2 }, hasPriorities: true }],
+  [
+    'a TTL of 0 with priorities',
+    { settings: { messageTtlMs: NOTHING, maxPriority: 2 }, hasPriorities: true },
+  ],
   ['retention that ends meanwhile', { settings: { retentionMs: 50 } }],
   ['drop-head after a requeue', { settings: { maxLength: LIMIT, deadLetter }, arrival: 'requeue' }],
 ]);

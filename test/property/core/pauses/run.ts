@@ -62,7 +62,7 @@ export async function runIntoPause(cell: Cell, isPausing: boolean): Promise<Worl
   const arrive = (from: number, to: number): Promise<unknown> =>
     rule.arrival === 'dead letters'
       ? broker.settle({ tokens: letters.slice(from, to), settlement: { kind: 'reject' } })
-      : world.send(ids.slice(from, to), rule.policy && { policy: rule.policy });
+      : world.send(ids.slice(from, to), rule.policy && { policy: rule.policy }, rule.hasPriorities && 3);
   const firstBurst = scenario.isOneBurst === true ? count : wanted - LIMIT - 2;
   const arriving = arrive(0, firstBurst);
   world.isPaused = true;

@@ -82,8 +82,10 @@ export class World {
     return { channel: this.target, id, body: Buffer.alloc(BODY_BYTES), ...more };
   }
 
-  async send(ids: readonly string[], more: Partial<OutgoingMessage> = {}): Promise<void> {
-    const outcomes = await this.broker.send(ids.map((id) => this.message(id, more)));
+  async send(ids: readonly string[], more: Partial<OutgoingMessage> = {}, priorities = 1): Promise<void> {
+    const outcomes = await this.broker.send(
+      ids.map((id, i) => this.message(id, { priority: i % priorities, ...more })),
+    );
     this.refused.push(...ids.filter((_, i) => outcomes[i]?.ok !== true));
   }
 

@@ -1,0 +1,88 @@
+import type { CoreContext } from '../../core-context.js';
+import { dropsHead } from '../state/bounds.js';
+import { hasWaitingConsumer } from '../state/demand.js';
+import type { GroupedQueue } from '../state/grouped-queue.js';
+import { State } from '../state/message-table.js';
+import type { Finished } from '../state/pauses.js';
+import type { Leftovers } from './leftovers.js';
+
+/** Each dispatch during a pause goes through these messages again. If there are more, they count as waiting, and their priorities apply. */
+const KEPT_IN_ORDER_MAX = 256;
+
+interface Parts {
+  readonly leftovers: Leftovers;
+  /** Dispatches from the queue. Returns it if its limits apply now. */
+  readonly serve: (queue: GroupedQueue) => Finished | undefined;
+}
+
+/**
+ * A priority counts only among waiting messages. So those that were enqueued together are offered to consumers, and counted against
+ * the length limit, in the order in which they were sent. The same goes for those that may push expired messages to the front.
+ */
+export class ArrivalOrder {
+  readonly #core: CoreContext;
+  readonly #parts: Parts;
+
+  constructor(core: CoreContext, parts: Parts) {
+    this.#core = core;
+    this.#parts = parts;
+  }
+
+  /** Dispatches from a queue that has `newlyEnqueued` messages. */
+  serve(queue: GroupedQueue, newlyEnqueued: readonly number[]): void {
+    queue.newlyEnqueued = undefined;
+    const rest = this.#mattersFor(queue, newlyEnqueued) ? this.#serveSingly(queue, newlyEnqueued) : undefined;
+    if (rest === undefined && this.#parts.serve(queue) !== undefined) return;
+    const unserved = rest ?? newlyEnqueued;
+    if (unserved.length <= KEPT_IN_ORDER_MAX) this.#keep(queue, unserved);
+  }
+
+  /** Leaves messages to the dispatch that follows the pause. */
+  #keep(queue: GroupedQueue, slots: readonly number[]): void {
+    const kept = this.#readyOf(queue, slots);
+    if (kept.length > 0) queue.newlyEnqueued = [...kept, ...(queue.newlyEnqueued ?? [])];
+  }
+
+  #mattersFor(queue: GroupedQueue, slots: readonly number[]): boolean {
+    const store = this.#core.queues;
+    const { table } = store;
+    const { expiry } = queue;
+    if (queue.hasGroupKey) return false;
+    const level = table.priority(slots[0] as number);
+    const mayUncoverExpired = expiry !== undefined && queue.grown.size > 0 && table.extras.size > 0;
+    if (!mayUncoverExpired && slots.every((slot) => table.priority(slot) === level)) return false;
+    const hasExpired = expiry !== undefined && slots.some((slot) => store.isExpiredOnArrival(slot));
+    return hasExpired || dropsHead(queue.settings) || hasWaitingConsumer(queue);
+  }
+
+  #readyOf({ base }: GroupedQueue, slots: readonly number[]): number[] {
+    const { table } = this.#core.queues;
+    return [...new Set(slots)].filter(
+      (slot) => table.state(slot) === State.ready && table.queue(slot) === base.id,
+    );
+  }
+
+  /** Takes the messages out, and returns them one by one. If dispatch pauses, returns those that it has not finished with. */
+  #serveSingly(queue: GroupedQueue, newlyEnqueued: readonly number[]): readonly number[] | undefined {
+    const store = this.#core.queues;
+    const { base, priorityTurns } = queue;
+    const slots = this.#readyOf(queue, newlyEnqueued);
+    for (const slot of slots) store.pick(base, slot);
+    queue.priorityTurns = priorityTurns;
+    // Returning a message must not ask for another dispatch, which would repeat this one for as long as a pause lasts.
+    queue.dirty = true;
+    let pausedAt = -1;
+    for (const [i, slot] of slots.entries()) {
+      if (base.deleted) store.discardPicked(slot);
+      else store.putBack(base, slot);
+      if (base.deleted || pausedAt >= 0) continue;
+      const finished = this.#parts.serve(queue);
+      if (finished === undefined) pausedAt = i;
+      else if (!finished.base.deleted) this.#parts.leftovers.removeAfter(finished, slot);
+    }
+    queue.dirty = false;
+    // A consumer's callback or a dead letter has added these meanwhile.
+    if (queue.newlyEnqueued !== undefined) store.touch(queue);
+    return pausedAt < 0 ? undefined : slots.slice(pausedAt);
+  }
+}
