@@ -6,6 +6,7 @@ const STEPS_MIN = 25;
 const STEPS_MAX = 55;
 const BURST_MAX = 8;
 const BACKLOG = 40;
+const RETRY_SHARE = 0.1;
 
 /** Draws the steps of one script. It does not know the servers' state, so some steps are refused. */
 class Generator extends Topology {
@@ -24,8 +25,8 @@ class Generator extends Topology {
     this.#isCluster = isCluster;
   }
 
-  script(): Step[] {
-    const steps = this.setUp();
+  script(hasRetries: boolean): Step[] {
+    const steps = hasRetries ? this.#setUpRetries() : this.setUp();
     const weighted = this.#kinds().flatMap(([weight, draw]) => Array.from({ length: weight }, () => draw));
     const length = steps.length + STEPS_MIN + this.random.below(STEPS_MAX - STEPS_MIN);
     if (this.#transactional !== undefined) steps.push(this.#open(this.#transactional));
@@ -37,6 +38,28 @@ class Generator extends Topology {
     // RabbitMQ refuses a pause, which ends the script.
     if (this.random.chance(0.05)) steps.push({ do: 'flow', channel: 0 });
     return steps;
+  }
+
+  /** A short queue sends its dead letters to its own tail. It is filled while a slow consumer rejects what it gets. */
+  #setUpRetries(): Step[] {
+    const queue = '@q0';
+    const channel = this.pick(this.#channels.filter((one) => one !== this.#transactional).concat(0));
+    const steps = this.setUp().filter((step) => step.do !== 'queue' || step.name !== queue);
+    const consume = { do: 'consume', channel, queue, tag: `c${++this.#serial}` } as const;
+    const reject = (): Step => ({
+      do: 'settle',
+      channel,
+      settlements: [{ how: this.pick(['nack', 'reject'] as const), index: 0 }],
+    });
+    this.#consumers.push(consume);
+    return [
+      this.retryQueue(queue),
+      ...steps,
+      { do: 'qos', channel, count: this.pick([1, 1, 2]) },
+      consume,
+      ...this.several(2, 4, () => this.#publish(this.pick([1, 1, 2]), queue)),
+      ...this.some(3, reject),
+    ];
   }
 
   #kinds(): [weight: number, draw: () => Step[]][] {
@@ -176,5 +199,11 @@ class Generator extends Topology {
 }
 
 export function generate(random: Random, isCluster: boolean): Step[] {
-  return new Generator(random, isCluster).script();
+  return new Generator(random, isCluster).script(false);
+}
+
+/** Some scripts begin with a queue that retries through its own tail. */
+export function generateWithRetries(random: Random, isCluster: boolean): Step[] {
+  const steps = generate(random, isCluster);
+  return random.chance(RETRY_SHARE) ? new Generator(random, isCluster).script(true) : steps;
 }

@@ -2,7 +2,7 @@ import { ALL_VARIATIONS } from '../../explorer/variations/table.js';
 import { RABBITMQ_4, rabbitMq4Installed, startRabbitMq } from '../../interop/amqp/rabbitmq.js';
 import type { Suite } from '../suite.js';
 import { CLUSTER_DIFFERENCES, SCRIPT_DIFFERENCES } from './differences/index.js';
-import { generate } from './generate.js';
+import { generateWithRetries } from './generate.js';
 import { AmqpSession } from './session.js';
 import { simpler, type Step } from './steps.js';
 import { forReference, vary } from './variations.js';
@@ -27,7 +27,7 @@ export const suite: Suite<Step> = {
     const port = (listener: string): number => (listener === 'amqp' ? rabbit.port : rabbit.managementPort);
     return { endpoints: [{ port }], stop: () => rabbit.stop() };
   },
-  generate,
+  generate: generateWithRetries,
   simpler,
   open: (server, options) => new AmqpSession(server, options).start(),
 };

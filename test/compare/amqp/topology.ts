@@ -25,6 +25,10 @@ export class Draws {
     return this.random.chance(probability) ? value : undefined;
   }
 
+  several<T>(least: number, most: number, make: () => T): T[] {
+    return Array.from({ length: least + this.random.below(most - least + 1) }, make);
+  }
+
   /** Between 1 and `most` items, and often just one. */
   some<T>(most: number, make: () => T): T[] {
     return Array.from({ length: this.random.chance(0.4) ? 1 : 1 + this.random.below(most) }, make);
@@ -97,6 +101,19 @@ export class Topology extends Draws {
         autoDelete: this.maybe(0.08, true),
       }),
     };
+    this.queues.set(name, step);
+    return step;
+  }
+
+  /** A queue with little room, whose dead letters return to its tail. */
+  retryQueue(name: string): Step {
+    const args = {
+      'x-max-length': this.pick([1, 1, 2, 3]),
+      'x-overflow': this.pick(['reject-publish', 'reject-publish', 'drop-head']),
+      'x-dead-letter-exchange': '',
+      'x-dead-letter-routing-key': name,
+    };
+    const step: StepOf<'queue'> = { do: 'queue', channel: 0, name, args };
     this.queues.set(name, step);
     return step;
   }
