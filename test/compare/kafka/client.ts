@@ -5,6 +5,7 @@ import type { ApiName, Requests, Responses } from '../../../src/connectors/kafka
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
 import type { Complete, Sparse } from '../../../src/connectors/kafka/wire/schema.js';
 import { TRANSIENT } from '../../interop/kafka/probe.js';
+import type { Login } from '../../rig/clients/client.js';
 import { KafkaWireClient } from '../../support/clients/kafka-wire.js';
 
 export type Answer<Name extends ApiName> = Complete<Responses[Name]>;
@@ -41,9 +42,11 @@ function isTransient(value: unknown): boolean {
 /** One producer, member or reader. It keeps one connection to each broker, whose address is `host:port`. */
 export class Client {
   readonly #id: string;
+  readonly #login: Login | undefined;
   readonly #wires = new Map<string, Promise<KafkaWireClient>>();
 
-  constructor(id: string) {
+  constructor(id: string, login?: Login) {
+    this.#login = login;
     this.#id = id;
   }
 
@@ -77,6 +80,12 @@ export class Client {
     const socket = connect({ host, port: Number(port), noDelay: true });
     await once(socket, 'connect');
     socket.once('close', () => this.#wires.delete(address));
-    return new KafkaWireClient(socket, this.#id);
+    const wire = new KafkaWireClient(socket, this.#id);
+    if (this.#login === undefined) return wire;
+    await wire.call('SaslHandshake', 1, { mechanism: 'PLAIN' });
+    const authBytes = Buffer.from(`\0${this.#login.user}\0${this.#login.token}`);
+    const { errorCode } = await wire.call('SaslAuthenticate', 2, { authBytes });
+    if (errorCode !== 0) throw new Error(`The login failed: ${codeName(errorCode)}`);
+    return wire;
   }
 }

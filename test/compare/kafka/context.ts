@@ -1,5 +1,6 @@
 import type { ApiName, Requests } from '../../../src/connectors/kafka/wire/codec.js';
 import type { Sparse } from '../../../src/connectors/kafka/wire/schema.js';
+import type { Login } from '../../rig/clients/client.js';
 import type { Server, SessionOptions, View } from '../suite.js';
 import { Books } from './books.js';
 import { Client, type Answer } from './client.js';
@@ -30,6 +31,7 @@ export class Context {
   /** The producer ids and member ids that the server has given out, with their names in the script. */
   readonly aliases = new Map<number | string, string>();
   readonly #prefix: string;
+  readonly #login: Login | undefined;
   readonly #clients: Client[] = [];
   readonly #coordinators = new Map<string, string>();
   #lines: Record<string, string[]> = {};
@@ -37,6 +39,7 @@ export class Context {
 
   constructor({ endpoints }: Server, { name, isSlow }: SessionOptions) {
     this.#prefix = name;
+    this.#login = endpoints[0]!.login;
     this.isSlow = isSlow;
     this.nodes = endpoints.map((one) => `${one.host ?? '127.0.0.1'}:${one.port('kafka')}`);
     this.admin = this.newClient('admin');
@@ -69,7 +72,7 @@ export class Context {
   }
 
   newClient(id: string): Client {
-    const client = new Client(id);
+    const client = new Client(id, this.#login);
     this.#clients.push(client);
     return client;
   }

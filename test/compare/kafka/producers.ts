@@ -88,7 +88,12 @@ export class Producers {
           baseSequence,
           isTransactional: isTransactional(name),
         };
-        const form = { isGzip: step.isGzip, keys: step.keys, flaw: i === 0 ? flaw : undefined };
+        const form = {
+          isGzip: step.isGzip,
+          keys: step.keys,
+          padding: step.padding,
+          flaw: i === 0 ? flaw : undefined,
+        };
         const records = batchOf(times, this.#records, form, producerId < 0 ? {} : identity);
         this.#records += times.length;
         next.set(at, baseSequence + times.length);

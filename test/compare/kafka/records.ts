@@ -51,13 +51,14 @@ export function showTimestamp(timestamp: number): string {
 export function batchOf(
   times: readonly number[],
   first: number,
-  { flaw, isGzip, keys }: Pick<StepOf<'send'>, 'flaw' | 'isGzip' | 'keys'>,
+  { flaw, isGzip, keys, padding = 0 }: Pick<StepOf<'send'>, 'flaw' | 'isGzip' | 'keys' | 'padding'>,
   options: BatchOptions,
 ): Buffer {
   const records = times.map((time, i): NewRecord => {
     const number = first + i;
     const key = keys === undefined ? `k${number}` : `shared${number % keys}`;
-    const value = number % 11 === 10 ? null : Buffer.from(number % 11 === 5 ? '' : `v${number}`);
+    const text = `v${number}${'.'.repeat(i === 0 ? padding : 0)}`;
+    const value = number % 11 === 10 ? null : Buffer.from(number % 11 === 5 ? '' : text);
     return {
       timestamp: timestampOf(time),
       key: flaw === 'no-key' && i === times.length - 1 ? null : Buffer.from(key),
@@ -79,7 +80,10 @@ export function batchOf(
 
 function showBytes(bytes: Uint8Array | null): string {
   if (bytes === null) return 'null';
-  return LARGE.equals(bytes) ? 'large' : `'${Buffer.from(bytes).toString()}'`;
+  if (LARGE.equals(bytes)) return 'large';
+  return `'${Buffer.from(bytes)
+    .toString()
+    .replace(/\.{100}\.*/, (dots) => `<${dots.length} dots>`)}'`;
 }
 
 function storedOf({ offset, key }: { offset: number; key: Uint8Array | null }): Stored {

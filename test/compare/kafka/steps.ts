@@ -48,6 +48,8 @@ interface Fields extends ShareFields {
     isGzip?: boolean | undefined;
     /** The records share this many keys. Otherwise each has its own. */
     keys?: number | undefined;
+    /** So many dots follow the value of each batch's first record. */
+    padding?: number | undefined;
     acks?: number | undefined;
     version?: number | undefined;
     /** As a client with old metadata does. */

@@ -1,3 +1,4 @@
+import { ALL_VARIATIONS } from '../../explorer/variations/table.js';
 import { SCRIPT_DIFFERENCES } from '../../interop/kafka/kafka-differences.js';
 import { startReferenceKafka } from '../../interop/kafka/reference-kafka.js';
 import { javaWithKafka } from '../../support/harness/foreign.js';
@@ -9,6 +10,7 @@ import { KafkaSession } from './session.js';
 import { SHARE_DIFFERENCES } from './share/differences.js';
 import { HEARTBEAT_MS, LOCK_MS_MIN } from './share/settings.js';
 import { simpler, type Step } from './steps.js';
+import { vary } from './variations.js';
 
 async function startReference(): Promise<Server> {
   const kafka = await startReferenceKafka({
@@ -57,7 +59,8 @@ export const suite: Suite<Step> = {
     ...SHARE_DIFFERENCES.map((one) => ({ ...one, page: 'docs/protocols/kafka-share-groups.md' })),
   ],
   clusterDifferences: [],
-  variations: ['storage-quota', 'rate-quota', 'pauses', 'disk'],
+  variations: ALL_VARIATIONS.filter((one) => !one.endsWith('-groups')),
+  vary,
   startReference,
   generate,
   simpler,

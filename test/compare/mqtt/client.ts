@@ -72,11 +72,16 @@ export class Client {
 
   async connect(step: Connect): Promise<boolean> {
     const earlier = this.connection;
-    const connection: Connection = new Connection(this.#around.nextEndpoint(), step.version, (packet) =>
+    const endpoint = this.#around.nextEndpoint();
+    const connection: Connection = new Connection(endpoint, step.version, (packet) =>
       this.#onPacket(connection, packet, step),
     );
     this.connection = connection;
-    connection.request(this.#around.packets.connect(step));
+    const login = endpoint.login && {
+      username: endpoint.login.user,
+      password: Buffer.from(endpoint.login.token),
+    };
+    connection.request({ ...this.#around.packets.connect(step), ...login });
     const isInTime = (await connection.answered()) && (await earlier?.ended()) !== false;
     earlier?.socket.destroy();
     return isInTime;
@@ -195,8 +200,10 @@ export class Client {
 
   #onPublish(connection: Connection, packet: IPublishPacket, { receiveMaximum = Infinity }: Connect): void {
     const { subscriptionIdentifier, messageExpiryInterval, ...others } = packet.properties ?? {};
-    const id = Number(String(packet.payload).slice(1));
+    const [, name = '', padding = ''] = /^([^.]*)(\.*)$/.exec(String(packet.payload)) ?? ['', 'damaged'];
+    const id = Number(name.slice(1));
     const properties = Object.entries(others).map(([name, value]) => `${name}=${JSON.stringify(value)}`);
+    if (padding !== '') properties.push(`padding=${padding.length}`);
     const delivery: Delivery = {
       id,
       topic: this.#around.packets.unqualify(packet.topic),

@@ -52,7 +52,7 @@ export class Packets {
   }
 
   publish(
-    { id, topic, qos, retain = false, expiry, hasProperties }: Message,
+    { id, padding = 0, topic, qos, retain = false, expiry, hasProperties }: Message,
     messageId: number,
   ): IPublishPacket {
     const properties = {
@@ -65,7 +65,7 @@ export class Packets {
         userProperties: { z: ['2', '1'], a: String(id) },
       }),
     };
-    const payload = id === 0 ? '' : `m${id}`;
+    const payload = id === 0 ? '' : `m${id}${'.'.repeat(padding)}`;
     return {
       cmd: 'publish',
       topic: this.qualify(topic),

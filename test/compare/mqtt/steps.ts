@@ -23,6 +23,8 @@ export const GROUP_H_ID = 100_000;
 export interface Message {
   /** Its payload is `m` and this number, which rises through the script. 0 is an empty payload. */
   readonly id: number;
+  /** So many dots follow the payload. */
+  readonly padding?: number | undefined;
   readonly topic: string;
   readonly qos: Qos;
   readonly retain?: boolean | undefined;

@@ -5,6 +5,7 @@ import { generate } from './generate.js';
 import { IN_FLIGHT_MAX, startMosquitto } from './mosquitto.js';
 import { MqttSession } from './session.js';
 import { simpler, type Step } from './steps.js';
+import { vary } from './variations.js';
 
 export const suite: Suite<Step> = {
   referenceName: 'Mosquitto',
@@ -16,7 +17,8 @@ export const suite: Suite<Step> = {
   },
   differences: DIFFERENCES,
   clusterDifferences: [],
-  variations: ['storage-quota', 'rate-quota', 'pauses', 'disk'],
+  variations: ['logins', 'storage-quota', 'rate-quota', 'pauses', 'disk', 'bursts', 'large-bodies'],
+  vary,
   startReference: startMosquitto,
   generate,
   simpler,
