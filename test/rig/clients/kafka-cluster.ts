@@ -56,7 +56,12 @@ interface FetchedPartition {
   readonly abortedTransactions: { producerId: string; firstOffset: string }[];
   readonly messages: (KafkaMessage & {
     isControlRecord: boolean;
-    batchContext: { producerId: string; inTransaction: boolean };
+    batchContext: {
+      producerId: string;
+      inTransaction: boolean;
+      firstOffset: string;
+      lastOffsetDelta: number;
+    };
   })[];
 }
 
@@ -162,11 +167,17 @@ export class KafkaCluster {
       const deliveries = committedRecords(fetched).map((record) => toDelivery(partition, record));
       return {
         deliveries: deliveries.filter(({ position }) => position >= from),
-        next: Math.max(from, Number(fetched.messages.at(-1)?.offset ?? -1) + 1),
+        next: Math.max(from, endOfBatch(fetched.messages.at(-1))),
         highWatermark: Number(fetched.highWatermark),
       };
     });
   }
+}
+
+/** Compaction may have removed the records that followed this one in its batch. */
+function endOfBatch(record: FetchedPartition['messages'][number] | undefined): number {
+  if (record === undefined) return 0;
+  return Number(record.batchContext.firstOffset) + record.batchContext.lastOffsetDelta + 1;
 }
 
 /** As in Kafka's own consumer. kafkajs lets records through if a fetch begins within two aborted transactions. */
