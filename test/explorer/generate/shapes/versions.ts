@@ -32,6 +32,16 @@ function priorities(b: Builder): void {
   b.receive(queue, b.pick([['ack'], RETURNS]), b.pick([3, 5]));
 }
 
+/** The messages of one group keep their order, whatever their priorities are. */
+function prioritiesInGroup(b: Builder): void {
+  const queue = quorumQueue(b, { groups: 'ordered' });
+  sendEach(
+    b,
+    queue,
+    b.several([4], () => ({ priority: b.pick([undefined, '0', '3', '9']) })),
+  );
+}
+
 /** Requeued messages come first, in the order of their return, or last if nothing limits their deliveries. */
 function requeues(b: Builder): void {
   const queue = quorumQueue(b);
@@ -91,6 +101,7 @@ export function versions(b: Builder): void {
   b.add({ do: 'converse', about: 'versions versionedConsumers', name: b.newName('talk') });
   for (const part of [
     priorities,
+    prioritiesInGroup,
     requeues,
     countedDeliveries,
     defaultLimit,
