@@ -45,8 +45,8 @@ function runScaled(isSimulated: boolean, filters: readonly string[]): Promise<Co
   return runVitest([...workers, ...(filters.length > 0 ? filters : files)], { env: SCALE });
 }
 
-function compare(protocol: string, seed: string): Promise<Counts> {
-  return runScript('../test/compare/run.ts', [protocol, '--seed', seed, '--scripts', '30']);
+function compare(protocol: string, seed: string, ...flags: string[]): Promise<Counts> {
+  return runScript('../test/compare/run.ts', [protocol, '--seed', seed, '--scripts', '30', ...flags]);
 }
 
 function runSeeded(files: readonly string[], seed: string): Promise<Counts> {
@@ -60,6 +60,9 @@ const SEARCHES: Readonly<Record<string, (seed: string) => Promise<Counts>>> = {
   amqp: (seed) => compare('amqp', seed),
   mqtt: (seed) => compare('mqtt', seed),
   kafka: (seed) => compare('kafka', seed),
+  'varied explorer': (seed) =>
+    runScript('../test/explorer/run.ts', ['--seed', seed, '--minutes', '1', '--vary']),
+  'varied amqp': (seed) => compare('amqp', seed, '--vary'),
   'kills and parsers': (seed) => runSeeded(['test/fault/kill', 'test/fuzz/parsers'], seed),
 };
 

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { unvaried } from '../explorer/variations/varied-steps.js';
 import { audit } from '../rig/history/named-history.js';
 import { Comparison } from './comparison.js';
 import type { AnyStep, Script, Server, Suite } from './suite.js';
@@ -12,7 +13,11 @@ const suite: Suite = {
   page: '',
   environment: {},
   clusterDifferences: [],
-  variations: [],
+  variations: ['bursts', 'large-bodies'],
+  vary: (steps, variations) =>
+    unvaried(steps).flatMap((one) =>
+      one.step.do === 'b' && variations.includes('bursts') ? [one, { ...one, step: { do: 'load' } }] : one,
+    ),
   differences: [
     {
       name: 'case',
@@ -59,6 +64,14 @@ describe('the comparison', () => {
     const shrunk = await comparison.shrink(failure!, Infinity);
     expect(shrunk.script).toEqual(script('load fire'));
     expect(comparison.format(shrunk)).toContain('client\n  Reference:\n    other\n  Polymq:\n    fire');
+  });
+
+  it('keeps only the variations that a difference needs', async () => {
+    const { failure } = await comparison.run({ ...script('b fire d'), variations: suite.variations });
+    expect(failure?.script.steps).toEqual(script('b fire').steps);
+    const shrunk = await comparison.shrink(failure!, Infinity);
+    expect(shrunk.script).toEqual({ ...script('b fire'), variations: ['bursts'] });
+    expect(comparison.format(shrunk)).toContain('"variations":["bursts"]');
   });
 
   it('passes a difference that a slower replay does not show', async () => {
