@@ -10,13 +10,12 @@ import { OwnedRegistry } from '../../core/registry/owned-registry.js';
 const STORED_QUOTAS_MAX = 10_000;
 
 export interface ByteLimit {
-  /** Infinity without a limit. */
   readonly bytesPerSecond: number;
   /** The clients with the same account share the limit. */
   readonly account: string;
 }
 
-/** The limits on bytes, from the configuration and the registry. A configured one hides a stored one for the same subject. */
+/** The limits on bytes, from the configuration and the registry. A stored one can only narrow a configured one. */
 export class ByteRateTable {
   readonly #configured = new Map<string, RateEntry>();
   #store: { readonly broker: Broker; readonly changes: StoredChanges } | undefined;
@@ -52,19 +51,38 @@ export class ByteRateTable {
     });
   }
 
-  /** The most specific rate applies: a name comes before the default, and the user before the application. */
-  limitOf(direction: Direction, user: string, application: string | undefined): ByteLimit {
+  /**
+   * The limits that all apply to a client: its user's configured one, and the most specific stored one. Each has its own account, because
+   * a stored rate that is counted for each application would otherwise multiply the configured one.
+   */
+  limitsOf(direction: Direction, user: string, application: string | undefined): readonly ByteLimit[] {
+    const declared = { bytesPerSecond: this.#configuredRate(direction, user), account: `configured ${user}` };
+    const stored = this.#storedLimit(direction, user, application);
+    return [declared, stored ?? []].flat().filter(({ bytesPerSecond }) => bytesPerSecond < Infinity);
+  }
+
+  /** Infinity without a limit. A user's own entry replaces the default, even with 0. */
+  #configuredRate(direction: Direction, user: string | null): number {
+    const entry = this.#configured.get(keyOf({ user })) ?? this.#configured.get(keyOf({ user: null }));
+    const rate = entry?.rates[direction] ?? 0;
+    return rate === 0 ? Infinity : rate;
+  }
+
+  /** A name comes before the default, and the user before the application. A configured rate hides those that are not more specific. */
+  #storedLimit(direction: Direction, user: string, application: string | undefined): ByteLimit | undefined {
     for (const byUser of [user, null, undefined])
       for (const byApplication of application === undefined ? [undefined] : [application, null, undefined]) {
-        const rate = this.#rate(keyOf({ user: byUser, application: byApplication }), direction);
-        if (rate === undefined) continue;
+        const key = keyOf({ user: byUser, application: byApplication });
+        if (this.#configured.get(key)?.rates[direction] !== undefined) return undefined;
+        const bytesPerSecond = this.#stored.get(key)?.rates[direction];
+        if (bytesPerSecond === undefined) continue;
         const sharers = {
           user: byUser === null ? user : byUser,
           application: byApplication === null ? application : byApplication,
         };
-        return { bytesPerSecond: rate || Infinity, account: direction + keyOf(sharers) };
+        return { bytesPerSecond, account: direction + keyOf(sharers) };
       }
-    return { bytesPerSecond: Infinity, account: '' };
+    return undefined;
   }
 
   async change({ subject, rates: changed }: RateEntry, validateOnly: boolean): Promise<void> {
@@ -73,6 +91,12 @@ export class ByteRateTable {
       throw new BrokerError(
         'precondition',
         'This rate is set in the configuration (QUOTAS_BYTES_PER_SECOND or QUOTAS_USERS). Change it there.',
+      );
+    const rateMax = subject.user === undefined ? Infinity : this.#configuredRate('send', subject.user);
+    if ((changed.send ?? 0) > rateMax)
+      throw new BrokerError(
+        'precondition',
+        `The configuration limits this user to ${rateMax} bytes a second (QUOTAS_BYTES_PER_SECOND or QUOTAS_USERS). Raise it there.`,
       );
     if (this.#store === undefined) throw new BrokerError('unavailable', 'The store is not open yet');
     if (validateOnly) return;

@@ -28,7 +28,12 @@ const USERS_PER_CONNECTION_MAX = 16;
 const LOG_INTERVAL_MS = 60_000;
 const LOG_LINES_MAX = 50;
 
-type Limits = Pick<QuotasConfig, 'connections' | 'messagesPerSecond'> & ByteLimit;
+interface Limits extends Pick<QuotasConfig, 'connections' | 'messagesPerSecond'> {
+  readonly byteLimits: readonly ByteLimit[];
+  /** The lowest of `byteLimits`, or Infinity. */
+  readonly bytesPerSecond: number;
+}
+
 export type QuotaAction = 'slowed' | 'refused_send' | 'refused_connection';
 
 /** The time until which each sender has used up a rate. A new rate begins without debt. */
@@ -112,10 +117,12 @@ export class UserQuotas implements Quotas {
   #limitsOf(user: string, application: string | undefined, direction: Direction): Limits {
     const limitOf = (name: 'connections' | 'messagesPerSecond'): number =>
       (direction === 'send' && (this.#own.get(user)?.[name] ?? this.#defaults[name])) || Infinity;
+    const byteLimits = this.#rates.limitsOf(direction, user, application);
     return {
       connections: limitOf('connections'),
       messagesPerSecond: limitOf('messagesPerSecond'),
-      ...this.#rates.limitOf(direction, user, application),
+      byteLimits,
+      bytesPerSecond: Math.min(...byteLimits.map(({ bytesPerSecond }) => bytesPerSecond)),
     };
   }
 
@@ -186,15 +193,17 @@ export class UserQuotas implements Quotas {
   }
 
   #waitMs(user: string, limits: Limits): number {
-    const messages = this.#messages.until(user, limits.messagesPerSecond);
-    const bytes = this.#bytes.until(limits.account, limits.bytesPerSecond);
-    return Math.max(0, Math.floor(Math.max(messages, bytes) - this.#clock.now()));
+    let until = this.#messages.until(user, limits.messagesPerSecond);
+    for (const { account, bytesPerSecond } of limits.byteLimits)
+      until = Math.max(until, this.#bytes.until(account, bytesPerSecond));
+    return Math.max(0, Math.floor(until - this.#clock.now()));
   }
 
   #count(user: string, limits: Limits, sent: Sent): void {
     const now = this.#clock.now();
     this.#messages.add(user, limits.messagesPerSecond, sent.messages, now);
-    this.#bytes.add(limits.account, limits.bytesPerSecond, sent.bytes, now);
+    for (const { account, bytesPerSecond } of limits.byteLimits)
+      this.#bytes.add(account, bytesPerSecond, sent.bytes, now);
   }
 
   #report(action: QuotaAction, user: string): void {

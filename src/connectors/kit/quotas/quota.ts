@@ -55,7 +55,7 @@ export interface Quotas {
   of(user: string, application?: string, direction?: Direction): Quota | undefined;
   /** The configured and the stored limits on bytes. */
   byteRates(): readonly RateEntry[];
-  /** Stores the given rates, and removes those that are undefined. Rejects for a configured one. The caller checks the right, and audits. */
+  /** Stores the given rates, and removes those that are undefined. Rejects for a configured one, and above one. The caller checks the right, and audits. */
   changeRates(change: RateEntry, validateOnly: boolean): Promise<void>;
 }
 
