@@ -43,5 +43,12 @@ for (const protocol of PROTOCOLS) {
         if (problems.length > 0) expect.fail(problems.join('\n'));
       });
     }
+
+    for (const sample of protocol.samples.filter((one) => Trial.canBeDenied(one))) {
+      it(`${sample.request.operation} with ${sample.needs} is refused at a denied host`, async () => {
+        const problems = await new Trial(broker, protocol, sample).runWithDeniedHosts();
+        if (problems.length > 0) expect.fail(problems.join('\n'));
+      });
+    }
   });
 }

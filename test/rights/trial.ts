@@ -1,6 +1,8 @@
 /* Tries one sample as each user, and lists what went wrong. */
 import { vi } from 'vitest';
 import { AuditLog } from '../../src/ops/security/audit.js';
+import { applyAclsToAllChannels, denials, OTHER_NETWORK, OWN_NETWORK } from './denied-hosts.js';
+import { kafka } from './samples/kafka.js';
 import { format, operationOf, type Protocol, type Sample } from './sample.js';
 import { Scene, SCENE_NAME, SECRET, SLOTS, type Caller } from './scene.js';
 import { differences, readRegistry, readState } from './state.js';
@@ -8,6 +10,16 @@ import { allBut, EVERYTHING, parseNeeds, type Need, type SharedBroker } from './
 
 const MARKERS = new RegExp(`${SECRET}|${btoa(SECRET)}|password-of-|red\\d+[a-d]`, 'g');
 const QUOTED_CHARS_MAX = 400;
+/** 1 means any. */
+const ALL_ACLS_OF_OWNER = {
+  resourceTypeFilter: 1,
+  resourceNameFilter: null,
+  patternTypeFilter: 1,
+  principalFilter: 'User:red',
+  hostFilter: null,
+  operation: 1,
+  permissionType: 1,
+};
 
 interface Outcome {
   readonly isDone: boolean;
@@ -47,6 +59,38 @@ export class Trial {
     for (let choice = 1; needs.some(({ rights }) => choice < rights.length); choice++)
       await this.#inScene(SLOTS, (scene) => this.#allowed(scene, choice));
     if (this.#sample.type === 'guarded') await this.#mixed(needs);
+    return this.#problems;
+  }
+
+  /** Whether a denial can apply: the request needs a right to a resource of the owner, who need not be an administrator. */
+  static canBeDenied({ type, needs }: Sample): boolean {
+    return type === 'guarded' && /\$[a-d]/.test(needs) && !needs.includes('polymq.admin');
+  }
+
+  /** The owner has exactly the needs, and is denied its resources: first from its own host, and then only from another. */
+  async runWithDeniedHosts(): Promise<readonly string[]> {
+    applyAclsToAllChannels(/red\d+[a-d]/);
+    await this.#inScene(SLOTS, async (scene) => {
+      const owner = scene.as('red');
+      const root = scene.as('root');
+      const deny = (host: string) =>
+        kafka('CreateAcls', { creations: denials('red', host, 'red') }).run(root);
+      const allow = () => kafka('DeleteAcls', { filters: [ALL_ACLS_OF_OWNER] }).run(root);
+      this.#broker.grant(parseNeeds(owner.fill(this.#sample.needs)));
+      try {
+        await deny(OWN_NETWORK);
+        const denied = await this.#attempt(owner);
+        if (denied.isDone || !this.#protocol.refusal.test(denied.answer))
+          this.#report('the owner was not refused at a denied host', denied.answer);
+        await allow();
+        if (denied.isDone) return;
+        await deny(OTHER_NETWORK);
+        const { isDone, answer } = await this.#attempt(owner);
+        if (!isDone) this.#report('the denial of another host has refused the owner', answer);
+      } finally {
+        await allow();
+      }
+    });
     return this.#problems;
   }
 

@@ -26,6 +26,7 @@ import { VERSION } from '../version.js';
 import { startAdministration } from './administration.js';
 import { enabledConnectors, protocolCatalog } from './connectors.js';
 import type { ConnectorCredentials } from './credentials.js';
+import { NO_HOST } from '../../core/access/resource.js';
 
 /** The sources of the metrics, readiness and cluster status that the API port reports. */
 export type ApiSources = Pick<MetricsSources, 'broker' | 'stats' | 'journal' | 'cluster'> & {
@@ -158,6 +159,7 @@ async function decodersOf(
   { node, served }: ApiPortParts,
   clientId: string | undefined,
 ): Promise<readonly BodyDecoder[]> {
-  const client = clientId === undefined ? undefined : served.gate.clientOf(clientId);
+  // The node that has the searcher's connection checks each result again, with its host.
+  const client = clientId === undefined ? undefined : served.gate.clientOf(clientId, NO_HOST);
   return (await node.openResources()).decodersFor(client);
 }

@@ -17,6 +17,7 @@ import { configOfSources } from '../read-config.js';
 import { SETTINGS, type Config } from '../settings.js';
 import { SingleNodeRoot } from '../single-node-root.js';
 import { explainListenFailure } from '../serving/listen-failure.js';
+import { NO_HOST } from '../../core/access/resource.js';
 
 const optionsShape = structure({
   config: v.optional(
@@ -62,7 +63,7 @@ export async function startHostedBroker(options: unknown, warn?: (warning: strin
       startOutage: (input: unknown) => api.faults.startOutage(input),
       endOutage: () => api.faults.endOutage(),
       trace: async (query: unknown) =>
-        (await import('../../ops/test-api/trace-query.js')).traceOf(query, gate.clientOf(''), {
+        (await import('../../ops/test-api/trace-query.js')).traceOf(query, gate.clientOf('', NO_HOST), {
           gate,
           traces: root.traces,
           checkChannel: (channel) => api.checkTraced(channel),

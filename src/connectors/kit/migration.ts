@@ -35,5 +35,5 @@ export type MigrationSteps = (
   principal: string,
   step: string,
   request: unknown,
-  origin?: Origin,
+  origin: Origin,
 ) => Promise<object>;

@@ -27,6 +27,7 @@ import type { HostedProtocol, OpenSession, ProtocolServer, ServerContext } from 
 import { peerSession } from '../kit/hosting/sessions.js';
 import { isInternal } from '../../core/channel-name.js';
 import { FAILURE_NAMES } from '../../transport/grpc/status-codes.js';
+import { UNKNOWN_HOST } from '../../core/access/resource.js';
 
 /** The transport reads a little more than the limit, so that a body of exactly the limit passes with what surrounds it. */
 const ENVELOPE_BYTES = 64 * 1024;
@@ -90,7 +91,7 @@ class NativeServer implements ProtocolServer<Endpoints> {
   async start(): Promise<void> {
     const { ownBroker: broker, placement, clients, identity, clock, ids, log, tls, version } = this.#context;
     const service = {
-      client: clients.clientOf(ANONYMOUS),
+      client: clients.clientOf(ANONYMOUS, UNKNOWN_HOST),
       broker,
       ownBroker: broker,
       faults: this.#context.faults,

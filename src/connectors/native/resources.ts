@@ -24,6 +24,7 @@ import type { NativeService } from './service.js';
 import type { OutgoingMessage } from '../../core/message.js';
 import { ANONYMOUS } from '../kit/access/identity.js';
 import { attributeTags } from '../kit/portable/message.js';
+import { NO_HOST } from '../../core/access/resource.js';
 
 /** The queues and logs that belong to no other connector. Their channel is their name. */
 export function nativeResources(broker: Broker, prefixOf: PrefixFinder): ConnectorResources {
@@ -84,7 +85,7 @@ export function nativeResources(broker: Broker, prefixOf: PrefixFinder): Connect
 export function runningResources(
   service: Pick<NativeService, 'broker' | 'clock' | 'placement' | 'prefixOf'>,
 ): ConnectorResources {
-  const serviceOf = ({ client = new OpenGate(service.broker).clientOf('') }: Actor) => ({
+  const serviceOf = ({ client = new OpenGate(service.broker).clientOf('', NO_HOST) }: Actor) => ({
     ...service,
     client,
     broker: client.broker,

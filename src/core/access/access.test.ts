@@ -9,7 +9,7 @@ import { NO_TAGS } from '../message.js';
 import type { DeadLetterSettings } from '../queue-types.js';
 import { OpenGate, PolicyGate, type Client } from './gatekeeper.js';
 import { AccessPolicy, compilePattern, type AccessRule } from './policy.js';
-import { AccessDenied, ACCESSES, RESOURCE_KINDS, USER_KIND } from './resource.js';
+import { NO_HOST, AccessDenied, ACCESSES, RESOURCE_KINDS, USER_KIND } from './resource.js';
 import { createGrants } from './own-authority.js';
 
 const name = (text: string): ChannelName => text as ChannelName;
@@ -37,7 +37,7 @@ async function gate(rules = RULES): Promise<{
   const broker = await openBroker({ journal: new MemoryJournal(), clock: new ManualClock(), log: silentLog });
   brokers.push(broker);
   const gate = new PolicyGate(broker, new AccessPolicy(rules));
-  return { broker, gate, client: (id) => gate.clientOf(id) };
+  return { broker, gate, client: (id) => gate.clientOf(id, NO_HOST) };
 }
 
 describe('a pattern', () => {
@@ -389,6 +389,6 @@ describe('an open gate', () => {
     const { broker } = await gate();
     const open = new OpenGate(broker);
     expect(open.enabled).toBe(false);
-    expect(open.clientOf('anybody').broker).toBe(broker);
+    expect(open.clientOf('anybody', NO_HOST).broker).toBe(broker);
   });
 });

@@ -7,6 +7,7 @@ import {
   ACCESSES,
   AccessDenied,
   ANY_ACCESS,
+  NO_HOST,
   RESOURCE_KINDS,
   type Access,
   type Origin,
@@ -20,6 +21,8 @@ export interface Client {
   readonly clientId: string;
   /** The name with the groups of this login. Store or forward this for a later `clientOf`, and show `clientId`. */
   readonly principal: string;
+  /** Pass it on with `principal` for as long as a request of this client is being served. */
+  readonly origin: Origin;
   /** False on a broker without rules, where every check passes and nothing is audited. */
   readonly isChecked: boolean;
   /** `AUTHORIZATION_ISOLATE_USERS`: what is otherwise open to every user, or to the first comer, needs a right. */
@@ -57,7 +60,7 @@ export interface Client {
 
 /** Hears what clients were refused, and what they have changed. */
 export interface AccessObserver {
-  refused(refusal: AccessDenied, origin: Origin | undefined): void;
+  refused(refusal: AccessDenied, origin: Origin): void;
   changed(
     client: Pick<GatedClient, 'clientId' | 'origin'>,
     action: string,
@@ -77,14 +80,14 @@ export type RegistryRule = (key: string, value: unknown, current: unknown) => re
 export type Decision = (channel: ChannelName, granted: number) => number;
 
 /** The grants that stored rules take away from a user who is no administrator. */
-export type Denials = (user: string, origin: Origin | undefined, channel: ChannelName) => number;
+export type Denials = (user: string, origin: Origin, channel: ChannelName) => number;
 
 /** Where connectors get the broker for one of their clients. */
 export interface Gatekeeper {
   /** False if authorization is off, so that every client may do everything. */
   readonly enabled: boolean;
   /** Clients are cached, so recent calls with the same id may return the same object. */
-  clientOf(principal: string, origin?: Origin): Client;
+  clientOf(principal: string, origin: Origin): Client;
   /** For a protocol whose operations are finer than the three accesses. This client is checked and audited even if authorization is off. */
   decidedClient(principal: string, origin: Origin, decide: Decision): Client;
   /**
@@ -127,9 +130,10 @@ export class OpenGate implements Gatekeeper {
     return this.#checking.decidedClient(principal, origin, decide);
   }
 
-  clientOf(clientId: string): Client {
+  clientOf(clientId: string, origin: Origin): Client {
     return {
       clientId,
+      origin,
       principal: clientId,
       isChecked: false,
       isIsolated: false,
@@ -144,7 +148,7 @@ export class OpenGate implements Gatekeeper {
       noteRefusal: () => undefined,
       noteChange: () => undefined,
       noteRead: () => undefined,
-      withoutChangeNotes: () => this.clientOf(clientId),
+      withoutChangeNotes: () => this.clientOf(clientId, origin),
     };
   }
 
@@ -198,8 +202,8 @@ export class PolicyGate implements Gatekeeper {
     return refusal;
   }
 
-  clientOf(principal: string, origin?: Origin): Client {
-    const key = `${origin?.protocol ?? ''}\n${origin?.address ?? ''}\n${principal}`;
+  clientOf(principal: string, origin: Origin): Client {
+    const key = `${origin.protocol}\n${origin === NO_HOST ? '-' : origin.address}\n${principal}`;
     const known = this.#clients.get(key);
     if (known !== undefined) return known;
     if (this.#clients.size >= CLIENTS_MAX) {
@@ -257,14 +261,14 @@ export class GatedClient implements Client {
   readonly clientId: string;
   readonly principal: string;
   readonly broker: Broker;
-  readonly origin: Origin | undefined;
+  readonly origin: Origin;
   readonly #gate: PolicyGate;
   readonly #decide: Decision | undefined;
   #policy: Policy;
   #grants: ReturnType<Policy['grantsOf']>;
   #notesChanges = true;
 
-  constructor(gate: PolicyGate, principal: string, origin: Origin | undefined, decide?: Decision) {
+  constructor(gate: PolicyGate, principal: string, origin: Origin, decide?: Decision) {
     this.#decide = decide;
     this.isIsolated = gate.isolatesUsers;
     this.origin = origin;

@@ -31,13 +31,19 @@ export interface Requirement {
   readonly owner?: string | undefined;
 }
 
-/** Where a client's requests come from, for the audit log. */
+/** Where a client's requests come from, for the rules that name a host and for the audit log. */
 export interface Origin {
   /** The name of the listener or its protocol. */
   readonly protocol: string;
-  /** The IP address, without a port. */
+  /** The IP address, without a port. If it is empty, every denial that names a host applies, except to `NO_HOST`. */
   readonly address: string;
 }
+
+/** For what has no connection, such as a route that runs as its owner. A denial that names a host does not apply to it. */
+export const NO_HOST: Origin = { protocol: '', address: '' };
+
+/** For a client whose connection is not known here. */
+export const UNKNOWN_HOST: Origin = { protocol: '', address: '' };
 
 /** No rule allows the access. `message` names the client and is meant for logs; each connector words its own error. */
 export class AccessDenied extends BrokerError {

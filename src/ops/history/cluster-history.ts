@@ -3,6 +3,7 @@ import type { Peers } from '../peers.js';
 import type { Json } from '../api/responses/json.js';
 import type { History } from './history.js';
 import { addPoints, NO_RATES, roundRate, type Point, type Rates } from './series.js';
+import { UNKNOWN_HOST } from '../../core/access/resource.js';
 
 const SERVICE = 'history';
 /** Most resources whose rates a node tells another. */
@@ -67,7 +68,7 @@ export class ClusterHistory {
       case 'points':
         return history.pointsOf(question.key);
       case 'total': {
-        const client = this.#gate.clientOf(question.clientId);
+        const client = this.#gate.clientOf(question.clientId, UNKNOWN_HOST);
         return history.totalPoints(this.#gate.enabled ? (queue) => client.sees('queue', queue) : undefined);
       }
       case 'rates':

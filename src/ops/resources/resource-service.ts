@@ -5,6 +5,7 @@ import { ON_CONTROLLER } from '../../core/ports/placement.js';
 import type { PublishCall } from '../messages/publish.js';
 import type { Caller, ResourceRequest, ResourceServiceParts } from './types.js';
 import { LeaderCall, TEXT_CODEC, type Codec } from '../../connectors/kit/forwarding/leader-call.js';
+import { UNKNOWN_HOST } from '../../core/access/resource.js';
 
 /** A step of `polymq migrate`. The route has checked that the caller is an administrator. */
 interface MigrationCall {
@@ -35,6 +36,9 @@ const CALL_CODEC: Codec<Call> = {
   },
 };
 
+/** A node of 0.7.0 forwards a publish without its caller's origin. */
+const WITHOUT_ORIGIN = { origin: UNKNOWN_HOST };
+
 const ANSWER_CODEC: Codec<unknown> = {
   encode: (value) => TEXT_CODEC.encode(JSON.stringify(value ?? null)),
   decode: (bytes): unknown => JSON.parse(TEXT_CODEC.decode(bytes)),
@@ -56,7 +60,7 @@ export class ResourceService {
         name,
         request: CALL_CODEC,
         answer: ANSWER_CODEC,
-        run: (call) => this.#runHere(...call),
+        run: ([caller, request]) => this.#runHere({ ...WITHOUT_ORIGIN, ...caller }, request),
       });
     this.#call = serve(SERVICE);
     this.#aliases = ALIASES.map(serve);

@@ -22,7 +22,7 @@ export interface ResourceServiceParts {
 
 /** Who sent a request. */
 export interface Caller {
-  readonly origin?: Origin | undefined;
+  readonly origin: Origin;
   readonly clientId: string;
   readonly senderId: string;
   /** The host name by which the caller reached the broker. */

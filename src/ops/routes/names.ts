@@ -4,7 +4,7 @@ import { nameOf as userNameOf } from '../../core/access/principal.js';
 import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
 import type { Resource, ResourceLink } from '../../connectors/kit/resources/resources.js';
 import { OpenGate, type Client } from '../../core/access/gatekeeper.js';
-import type { Access, Requirement } from '../../core/access/resource.js';
+import { NO_HOST, type Access, type Requirement } from '../../core/access/resource.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { RouteDefinition } from './definition.js';
@@ -110,7 +110,9 @@ export function requirementOf({ usesLog, channel }: Resource, access: Access): R
 
 /** The client whose access rules apply to a route. */
 export function clientOf({ gate, broker }: RouteParts, { owner }: RouteRecord): Client {
-  return owner === undefined ? new OpenGate(broker).clientOf('route') : gate.clientOf(owner);
+  return owner === undefined
+    ? new OpenGate(broker).clientOf('route', NO_HOST)
+    : gate.clientOf(owner, NO_HOST);
 }
 
 /** Throws a BrokerError that says why a running route cannot use an end. */

@@ -51,7 +51,7 @@ export class AuditLog {
   }
 
   /** A repeat within a minute only raises the count, because HTTP clients log in with every request. */
-  record(type: AuditType, user: string, origin: Origin | undefined, what = ''): void {
+  record(type: AuditType, user: string, origin: Origin, what = ''): void {
     const section = (this.#sections[type] ??= {
       entries: [],
       latest: new Map(),
@@ -60,7 +60,7 @@ export class AuditLog {
       skipped: 0,
     });
     const { entries, latest } = section;
-    const { protocol = '', address = '' } = origin ?? {};
+    const { protocol, address } = origin;
     const key = `${protocol}\n${address}\n${shorten(user)}\n${shorten(what)}`;
     const at = this.#clock.now();
     const same = type === 'user' ? undefined : latest.get(key);

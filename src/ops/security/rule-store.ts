@@ -6,7 +6,7 @@ import {
   type StoredRules,
 } from '../../connectors/kit/access/stored-access.js';
 import { grantBit } from '../../core/access/policy.js';
-import { RESOURCE_KINDS, RULE_KIND } from '../../core/access/resource.js';
+import { NO_HOST, RESOURCE_KINDS, RULE_KIND, type Origin } from '../../core/access/resource.js';
 import type { Broker } from '../../core/broker-api.js';
 import { BrokerError } from '../../core/errors.js';
 import { digestOf } from '../../connectors/kit/access/secrets.js';
@@ -49,10 +49,10 @@ export class RuleStore implements StoredRules {
     return this.#covering(resource).length > 0;
   }
 
-  matching(user: string, address: string, resource: NamedResource): readonly StoredRule[] {
+  matching(user: string, origin: Origin, resource: NamedResource): readonly StoredRule[] {
     return this.#covering(resource)
       .flatMap((byUser) => [...(byUser.get(user) ?? []), ...(byUser.get(WILDCARD) ?? [])])
-      .filter((rule) => this.#hasHost(rule, address));
+      .filter((rule) => this.#hasHost(rule, origin));
   }
 
   #covering({ type, name }: NamedResource): readonly Map<string, Set<StoredRule>>[] {
@@ -62,8 +62,11 @@ export class RuleStore implements StoredRules {
     return patterns.flatMap((pattern) => this.#byPattern.get(pattern) ?? []);
   }
 
-  #hasHost(rule: StoredRule, address: string): boolean {
+  #hasHost(rule: StoredRule, origin: Origin): boolean {
     if (rule.host === WILDCARD) return true;
+    const { address } = origin;
+    // A client whose address is unknown may be at any host, so it gets every denial and no permission.
+    if (address === '') return origin !== NO_HOST && !rule.isAllowed;
     if (!this.#networks.has(rule)) this.#networks.set(rule, networkOf(rule.host));
     // `BlockList` would find every IPv4 address in `::/0`.
     return (
@@ -73,8 +76,8 @@ export class RuleStore implements StoredRules {
   }
 
   /** The grants that the rules take away on the ports of other protocols. */
-  denied(user: string, address: string, resource: NamedResource): number {
-    return this.matching(user, address, resource)
+  denied(user: string, origin: Origin, resource: NamedResource): number {
+    return this.matching(user, origin, resource)
       .filter((rule) => !rule.isAllowed)
       .flatMap(({ denies }) =>
         denies.flatMap((access) => RESOURCE_KINDS.map((kind) => grantBit(kind, access))),

@@ -15,6 +15,7 @@ import { authenticationSettings, authorizationSettings, securitySettings } from 
 import { readPolicy } from './policy-text.js';
 import { openSecurity, type Security } from './security.js';
 import { TokenVerifier } from './token-verifier.js';
+import { NO_HOST } from '../../core/access/resource.js';
 
 let folder: ReturnType<typeof temporaryFolder>;
 beforeEach(() => (folder = temporaryFolder()));
@@ -268,7 +269,7 @@ describe('security', () => {
 
   it('polls its files, and keeps the old policy when the new one is invalid', async () => {
     const { security, clock, logged } = await secured(JSON.stringify([rule({})]));
-    const client = security.gateOf(broker).clientOf('c');
+    const client = security.gateOf(broker).clientOf('c', NO_HOST);
     const may = (): boolean => client.sees('queue', 'q' as ChannelName);
     security.start();
     expect(may()).toBe(true);

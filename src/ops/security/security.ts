@@ -261,7 +261,7 @@ export class Security {
       rules &&
       ((user, origin, channel) => {
         const resource = rules.count === 0 ? undefined : this.#lists.resourceOf?.(channel);
-        return resource === undefined ? 0 : rules.denied(user, origin?.address ?? '', resource);
+        return resource === undefined ? 0 : rules.denied(user, origin, resource);
       });
     return this.#gate;
   }

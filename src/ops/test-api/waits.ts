@@ -29,6 +29,7 @@ import type { FaultInput } from '../../core/ports/faults.js';
 import { TEST_KIT_POINTS } from './strict-points.js';
 import { OpenMessages } from './open-messages.js';
 import { ReturnedMessages } from './returned-messages.js';
+import { NO_HOST } from '../../core/access/resource.js';
 
 /** How long the broker must stay idle. Clients may have messages on the way that it cannot see yet. */
 const QUIET_MS = 50;
@@ -124,7 +125,7 @@ export class Waits {
       .flatMap(({ events }) => events)
       .map(({ event, messageId, resource }) => ({ event, messageId, resource: resource as ChannelName }))
       .filter(({ resource }) => broker.queueStats(resource) !== undefined);
-    return waitingOf(inQueues, new OpenGate(broker).clientOf(''));
+    return waitingOf(inQueues, new OpenGate(broker).clientOf('', NO_HOST));
   }
 
   /** Resolves with its warnings, as the other checks do. */

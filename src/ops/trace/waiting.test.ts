@@ -6,6 +6,7 @@ import { BrokerError } from '../../core/errors.js';
 import { PLAIN_VIEW, type MessageEvent } from '../../core/ports/observer.js';
 import type { ConsumeRequest, QueueSettings, ReceiveRequest } from '../../core/queue-types.js';
 import { waitingOf } from './waiting.js';
+import { NO_HOST } from '../../core/access/resource.js';
 
 const channel = named('q');
 const connection = { id: 'test-1', address: '192.0.2.7:4000', name: 'billing-1', library: 'client/1.0' };
@@ -20,7 +21,7 @@ async function queue(
   const detach = p.events.attach((event) => events.push({ ...event }));
   await p.queue('q', 1, settings);
   const broker = p.at(1);
-  const administrator = new OpenGate(broker).clientOf('anybody');
+  const administrator = new OpenGate(broker).clientOf('anybody', NO_HOST);
   const who = { channel, consumer: 'worker', connection };
   return {
     p,
@@ -224,17 +225,17 @@ describe('why a message waits', () => {
     await q.receive();
     const rules = [{ clientId: 'reader', channel: 'q', kinds: ['queue'], accesses: ['read'] }] as const;
     const gate = new PolicyGate(q.broker, new AccessPolicy(rules));
-    const seen = await waitingOf(q.events, gate.clientOf('reader'));
+    const seen = await waitingOf(q.events, gate.clientOf('reader', NO_HOST));
     expect(seen.map(({ consumer }) => consumer)).toEqual(['worker', 'worker']);
     expect(JSON.stringify(seen)).not.toMatch(/192\.0|billing|test-1|client\//);
-    expect(await waitingOf(q.events, gate.clientOf('stranger'))).toEqual([]);
+    expect(await waitingOf(q.events, gate.clientOf('stranger', NO_HOST))).toEqual([]);
   });
 
   it('admits it when a message cannot be identified, or its queue cannot answer', async () => {
     const q = await queue({}, { peekBytesMax: 0 });
     await q.send('q', 'a');
     await q.p.restart(1);
-    expect(await q.why('a', new OpenGate(q.p.at(1)).clientOf(''))).toMatchObject({
+    expect(await q.why('a', new OpenGate(q.p.at(1)).clientOf('', NO_HOST))).toMatchObject({
       code: 'unknown',
       isStuck: false,
     });
@@ -297,7 +298,7 @@ describe('a queue that has never had a consumer', () => {
       isNamed,
     );
     const rules = [{ clientId: 'reader', channel: sentTo, kinds: ['queue'], accesses: ['read'] }] as const;
-    const reader = new PolicyGate(q.broker, new AccessPolicy(rules)).clientOf('reader');
+    const reader = new PolicyGate(q.broker, new AccessPolicy(rules)).clientOf('reader', NO_HOST);
     expect((await q.why('a', reader))?.sentence).not.toContain('similar');
   });
 });

@@ -14,6 +14,7 @@ import { readPattern } from './names.js';
 import { WATCH_LIMITS, type WatchAnswer, type WatchParts, type WatchRequest } from './types.js';
 import type { Json } from '../api/responses/json.js';
 import { bodyJson, decodedJson } from '../messages/decode/decoded-json.js';
+import { NO_HOST } from '../../core/access/resource.js';
 
 const NO_BODY = 'Its body is not shown, because the broker moved it without reading it from the store.';
 
@@ -50,7 +51,8 @@ export class NodeWatch {
     const pool = parts.memory.connections;
     this.#parts = parts;
     this.#clock = realTime(parts.clock);
-    this.#client = parts.gate.clientOf(request.clientId);
+    // This only spares the copies that the user can read nowhere. `WatchStream` checks each message again, with the watcher's host.
+    this.#client = parts.gate.clientOf(request.clientId, NO_HOST);
     this.#decoders = manager.decodersFor(this.#client);
     this.#pattern = readPattern(request.pattern, parts, manager);
     this.#bufferBytesMax = Math.min(WATCH_LIMITS.bufferBytes, pool.limitBytes * WATCH_LIMITS.bufferPart);

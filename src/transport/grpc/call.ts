@@ -73,7 +73,7 @@ export abstract class Call implements StreamServer, CallMetadata, BodySender {
   tooLarge({ status: { details } }: GrpcError, beginning: Buffer = Buffer.alloc(0)): void {
     this.context.onOversize?.({
       path: this.route.method.path,
-      shown: { authorization: this.get('authorization'), peerName: this.peerName },
+      shown: { authorization: this.get('authorization'), peerName: this.peerName, origin: undefined },
       error: new BrokerError('limit', details),
       beginning,
     });

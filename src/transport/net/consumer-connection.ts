@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { holderOf, linkHolder } from '../../base/memory/holder.js';
 import type { ConsumerConnection } from '../../core/ports/observer.js';
 import { connectionId, peerAddress } from './client-connection.js';
-import type { Origin } from '../../core/access/resource.js';
+import { UNKNOWN_HOST, type Origin } from '../../core/access/resource.js';
 
 /** A client's name for its connection or its library is cut to this length. */
 const TEXT_LENGTH_MAX = 200;
@@ -109,13 +109,14 @@ export function originOfSocket(socket: Socket, protocol = sockets.get(socket)?.n
 }
 
 /** The same for a connection that another node may have accepted. */
-export function originOfConnection(connection: ConsumerConnection | undefined): Origin | undefined {
-  if (connection === undefined) return undefined;
-  const { id, address } = connection;
-  if (!origins.has(connection))
-    origins.set(connection, {
-      protocol: id.replace(/-\d+(@.*)?$/, ''),
-      address: address.replace(/^\[|\]?:\d+$/g, ''),
-    });
-  return origins.get(connection);
+export function originOfConnection(connection: ConsumerConnection | undefined): Origin {
+  if (connection === undefined) return UNKNOWN_HOST;
+  const known = origins.get(connection);
+  if (known !== undefined) return known;
+  const origin = {
+    protocol: connection.id.replace(/-\d+(@.*)?$/, ''),
+    address: connection.address.replace(/^\[|\]?:\d+$/g, ''),
+  };
+  origins.set(connection, origin);
+  return origin;
 }

@@ -6,8 +6,8 @@ export interface Shown {
   readonly authorization: string | undefined;
   /** The name in a client certificate that was checked. */
   readonly peerName: string | undefined;
-  /** Absent when a request that was let in before is checked again. */
-  readonly origin?: Origin | undefined;
+  /** For the record of login attempts. Undefined when a request that was let in before is checked again, which is no new attempt. */
+  readonly origin: Origin | undefined;
 }
 
 /** Longer tokens are rejected without being parsed. */

@@ -7,7 +7,7 @@ import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations/index
 import { QueueRegistry } from '../../../src/connectors/aws/sqs/queues/queue-registry.js';
 import { PolicyGate } from '../../../src/core/access/gatekeeper.js';
 import { AccessPolicy } from '../../../src/core/access/policy.js';
-import { ACCESSES } from '../../../src/core/access/resource.js';
+import { NO_HOST, ACCESSES } from '../../../src/core/access/resource.js';
 import { Hook } from '../aws/sns-rig.js';
 import { callSns, on, says, topicArn, type Fields } from './aws-calls.js';
 import { useRuledServer } from './policy-cases.js';
@@ -41,7 +41,7 @@ describe('SNS', () => {
       const policy = new AccessPolicy([
         { clientId: '.*', channel: 'sns.mine', kinds: ['queue'], accesses: ACCESSES },
       ]);
-      const client = new PolicyGate(server().running.broker, policy).clientOf('alice');
+      const client = new PolicyGate(server().running.broker, policy).clientOf('alice', NO_HOST);
       const services = {
         config: server().running.config.connectors.aws,
         queues: new QueueRegistry(client.broker),

@@ -32,7 +32,7 @@ async function logIn(caller: Caller): Promise<KafkaWireClient> {
 }
 
 /** Single requests, because a real client stops when its metadata is refused. The default is the newest version. */
-function kafka<Name extends ApiName>(
+export function kafka<Name extends ApiName>(
   name: Name,
   body: Sparse<Requests[Name]>,
   version = HANDLERS[name]!.versions[1],

@@ -6,6 +6,7 @@ import { oneLine } from '../../../base/terminal-text.js';
 import type { Json } from '../../../ops/api/responses/json.js';
 import { FOUND_MAX } from '../../../ops/trace/search/find.js';
 import { journeyTree } from '../../../ops/trace/journey-text.js';
+import { NO_HOST } from '../../../core/access/resource.js';
 
 type Problem = NonNullable<Json<'Trace'>['messages']>[number];
 
@@ -28,7 +29,7 @@ export async function problemReport(root: SingleNodeRoot): Promise<string> {
 async function describeProblems(root: SingleNodeRoot): Promise<string> {
   const { traces } = root;
   const gate = new OpenGate(root.broker);
-  const client = gate.clientOf('');
+  const client = gate.clientOf('', NO_HOST);
   const search = (onlyProblems: boolean): Promise<Json<'Trace'>> =>
     searchJson(
       { filter: { fields: {}, attributes: {} }, onlyProblems, max: FOUND_MAX, channel: undefined },

@@ -1,9 +1,13 @@
 import type { Origin } from '../../../core/access/resource.js';
 import type { Identity } from '../model/clients.js';
+import type { Clients, ProtocolClient } from '../../kit/access/clients.js';
 
-/** Whose rights the broker's access rules check. */
-export function principalIn({ principal, user }: Identity): string {
-  return principal ?? user;
+/** The client whose rights the broker's access rules check. */
+export function clientFor(
+  clients: Pick<Clients, 'clientOf'>,
+  { principal, origin }: Identity,
+): ProtocolClient {
+  return clients.clientOf(principal, origin);
 }
 
 /** The credentials that a client sent to log in. */
@@ -49,7 +53,7 @@ export interface AccessPolicy {
    */
   readonly asksAlways: boolean;
   /** Returns the user's identity, or undefined when the login is refused. */
-  login(credentials: Credentials, origin?: Origin): Identity | undefined | Promise<Identity | undefined>;
+  login(credentials: Credentials, origin: Origin): Identity | undefined | Promise<Identity | undefined>;
   /** Whether the user's connection may continue with a new secret (connection.update-secret). */
   refresh(identity: Identity, secret: string): boolean | Promise<boolean>;
   /**
@@ -102,7 +106,7 @@ export const FREE_ACCESS: AccessPolicy = {
   enforced: false,
   version: 0,
   asksAlways: false,
-  login: ({ user }) => ({ user, tags: [] }),
+  login: ({ user }, origin) => ({ user, principal: user, tags: [], origin }),
   refresh: () => true,
   watch: () => () => undefined,
   mayOpen: () => true,

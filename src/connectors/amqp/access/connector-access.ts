@@ -4,7 +4,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { type Identity as TokenIdentity, passwordToken, watchShown } from '../../kit/access/identity.js';
 import { type QueueChannelMapping, channelOf } from '../mapping/queue-channel.js';
 import type { Asked, AccessPolicy, Credentials, Topic } from './access-policy.js';
-import { DEFAULT_EXCHANGE, permissionOf, principalIn } from './access-policy.js';
+import { DEFAULT_EXCHANGE, permissionOf, clientFor } from './access-policy.js';
 import type { Identity } from '../model/clients.js';
 import type { LocalAccess } from './local-access.js';
 import { checkLogin, isListed } from './login.js';
@@ -51,7 +51,7 @@ export class ConnectorAccess implements AccessPolicy {
     return this.#options.clients.hasRules;
   }
 
-  login(credentials: Credentials, origin?: Origin): LoginResult {
+  login(credentials: Credentials, origin: Origin): LoginResult {
     const { cluster } = this.#options;
     const check = (): LoginResult => checkLogin(this.#options, credentials, origin);
     return cluster === undefined ? check() : cluster.login(check);
@@ -64,7 +64,7 @@ export class ConnectorAccess implements AccessPolicy {
       current.origin,
     );
     // A token with other groups must not prolong the rights of the first one.
-    return renewed !== undefined && principalIn(renewed) === principalIn(current);
+    return renewed !== undefined && renewed.principal === current.principal;
   }
 
   watch(current: Identity, secret: string | undefined, over: (reason: string) => void): () => void {
@@ -72,7 +72,7 @@ export class ConnectorAccess implements AccessPolicy {
     if (this.#hasPermissions(current)) return local.watch(current, over);
     if (secret === undefined || isListed(this.#options, current.user, secret)) return () => undefined;
     const authorization = passwordToken(identity, current.user, secret);
-    return watchShown(identity, { authorization, peerName: undefined }, () => over('credential expired'));
+    return watchShown(identity, { authorization }, () => over('credential expired'));
   }
 
   /** Whether RabbitMQ's permissions and tags apply to the user. */
@@ -81,7 +81,7 @@ export class ConnectorAccess implements AccessPolicy {
   }
 
   isolates(identity: Identity): boolean {
-    return !isImported(identity) && this.#options.clients.clientOf(principalIn(identity)).isIsolated;
+    return !isImported(identity) && clientFor(this.#options.clients, identity).isIsolated;
   }
 
   mayOpen(identity: Identity, vhost: string): boolean {
@@ -91,9 +91,7 @@ export class ConnectorAccess implements AccessPolicy {
 
   hasRightIn(identity: Identity, vhost: string): boolean {
     const { clients, mapping } = this.#options;
-    return (
-      isImported(identity) || clients.clientOf(principalIn(identity)).reaches(mapping.ruleChannel(vhost, ''))
-    );
+    return isImported(identity) || clientFor(clients, identity).reaches(mapping.ruleChannel(vhost, ''));
   }
 
   allows(identity: Identity, vhost: string, asked: Asked, resource: string): boolean {
@@ -111,7 +109,7 @@ export class ConnectorAccess implements AccessPolicy {
     if (resource === DEFAULT_EXCHANGE) return true;
     const channel = channelOf(mapping, vhost, resource);
     if (isImported(identity)) return this.#options.importedUsers?.reaches(identity, channel) === true;
-    const client = clients.clientOf(principalIn(identity));
+    const client = clientFor(clients, identity);
     if (client.may({ kind: 'queue', access: ACCESS_OF[permissionOf(asked)], channel })) return true;
     if (typeof asked === 'string') return false;
     if (asked.rule === 'write') return client.may({ kind: 'queue', access: 'write', channel });
@@ -123,16 +121,15 @@ export class ConnectorAccess implements AccessPolicy {
     const access = rule === 'write' ? rule : ACCESS_OF[permissionOf(asked)];
     const { clients, mapping } = this.#options;
     const channel = channelOf(mapping, vhost, resource);
-    clients
-      .clientOf(principalIn(identity), identity.origin)
-      .noteRefusal({ kind: 'queue', access, channel }, rule === 'sight' ? ANY_ACCESS : access);
+    clientFor(clients, identity).noteRefusal(
+      { kind: 'queue', access, channel },
+      rule === 'sight' ? ANY_ACCESS : access,
+    );
   }
 
   noteChange(identity: Identity, vhost: string, action: string, resource: string): void {
     const { clients, mapping } = this.#options;
-    clients
-      .clientOf(principalIn(identity), identity.origin)
-      .noteChange(action, channelOf(mapping, vhost, resource));
+    clientFor(clients, identity).noteChange(action, channelOf(mapping, vhost, resource));
   }
 
   /**
@@ -142,7 +139,7 @@ export class ConnectorAccess implements AccessPolicy {
   managementTags(identity: Identity, vhost?: string): readonly string[] {
     const { clients, local, mapping } = this.#options;
     if (local.enforced && this.#hasPermissions(identity)) return identity.tags;
-    const client = clients.clientOf(principalIn(identity));
+    const client = clientFor(clients, identity);
     const hasAll = (channel: ChannelName): boolean =>
       ACCESSES.every((access) => client.may({ kind: 'queue', access, channel }));
     if (hasAll('amqp' as ChannelName)) return ['administrator'];
@@ -153,14 +150,14 @@ export class ConnectorAccess implements AccessPolicy {
     const { clients, mapping } = this.#options;
     const channel = channelOf(mapping, vhost, DEFAULT_EXCHANGE);
     if (isImported(identity)) return this.#options.importedUsers?.reaches(identity, channel) === true;
-    return clients.clientOf(principalIn(identity)).may({ kind: 'queue', access: 'write', channel });
+    return clientFor(clients, identity).may({ kind: 'queue', access: 'write', channel });
   }
 
   sees(identity: Identity, vhost: string, resource: string): boolean {
     const { clients, mapping } = this.#options;
     if (!clients.hasRules || resource === DEFAULT_EXCHANGE) return true;
     if (isImported(identity)) return this.rulesAllow(identity, vhost, 'read', resource);
-    return clients.clientOf(principalIn(identity)).sees('queue', channelOf(mapping, vhost, resource));
+    return clientFor(clients, identity).sees('queue', channelOf(mapping, vhost, resource));
   }
 
   /**
@@ -171,9 +168,7 @@ export class ConnectorAccess implements AccessPolicy {
     if (isImported(identity)) return () => undefined;
     const { clients, mapping } = this.#options;
     const channel = channelOf(mapping, vhost, queue);
-    return clients
-      .clientOf(principalIn(identity), identity.origin)
-      .whileAllowed({ kind: 'queue', access: 'read', channel }, over);
+    return clientFor(clients, identity).whileAllowed({ kind: 'queue', access: 'read', channel }, over);
   }
 
   allowsTopic(identity: Identity, vhost: string, permission: 'write' | 'read', topic: Topic): boolean {

@@ -4,8 +4,8 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { isLoopbackHost } from '../../../transport/net/loopback.js';
 import type { Clients } from '../../kit/access/clients.js';
 import type { Identity as LoginService } from '../../kit/access/identity.js';
-import { principalIn, type Credentials } from './access-policy.js';
-import type { Identity } from '../model/clients.js';
+import { clientFor, type Credentials } from './access-policy.js';
+import type { Identity, KnownUser } from '../model/clients.js';
 import type { LocalAccess } from './local-access.js';
 import { isPlainName, nameOf } from '../../../core/access/principal.js';
 
@@ -60,7 +60,7 @@ export class ImportedUsers {
   }
 
   /** A certificate stands for an imported user only if that user has no password. */
-  login(credentials: Credentials): Identity | undefined {
+  login(credentials: Credentials): KnownUser | undefined {
     const { local } = this.#parts;
     const { user, mechanism } = credentials;
     if (!this.isAdmitted(user) || (mechanism === 'EXTERNAL' && local.user(user)?.passwordHash !== ''))
@@ -70,14 +70,14 @@ export class ImportedUsers {
   }
 
   /** RabbitMQ's `loopback_users` is not in its definitions, so its default applies. */
-  isRemoteGuest(found: Identity, origin: Origin | undefined): boolean {
+  isRemoteGuest(found: KnownUser, origin: Origin): boolean {
     const { identity, local, guestLoopbackOnly } = this.#parts;
     const { user } = found;
     if (user !== 'guest' || !local.needsPermissions(user) || (identity.required && !isImported(found)))
       return false;
     const imported = local.user(user)?.imported;
     const isRestricted = imported === 'open' ? guestLoopbackOnly : imported !== undefined;
-    return isRestricted && !isLoopbackHost(origin?.address ?? '');
+    return isRestricted && !isLoopbackHost(origin.address);
   }
 
   /** RabbitMQ's permissions do not reach through an alias, which may lead to any channel. */
@@ -99,8 +99,8 @@ export class ImportedUsers {
   }
 
   #administers(caller: Identity): boolean {
-    if (isImported(caller)) return this.isAdministrator(principalIn(caller));
-    const client = this.#parts.clients.clientOf(principalIn(caller));
+    if (isImported(caller)) return this.isAdministrator(caller.principal);
+    const client = clientFor(this.#parts.clients, caller);
     return RESOURCE_KINDS.every((kind) =>
       ACCESSES.every((access) => client.may({ kind, access, channel: WHOLE_BROKER })),
     );

@@ -6,7 +6,7 @@ import type { Broker } from '../../../core/broker-api.js';
 import type { Change, RegistryEntry } from '../../../core/registry/types.js';
 import { StoredPattern } from '../mapping/stored-pattern.js';
 import type { AccessPolicy, Credentials, Permission, Topic } from './access-policy.js';
-import type { Identity } from '../model/clients.js';
+import type { Identity, KnownUser } from '../model/clients.js';
 import { fitsPassword } from './password.js';
 import { TopicPermissions } from './topic-permissions.js';
 import { resourceKey } from '../topology/records.js';
@@ -65,6 +65,7 @@ export class LocalAccess implements Omit<
   | 'watch'
   | 'hasRightIn'
   | 'whileReadable'
+  | 'login'
   | 'managementTags'
   | 'sees'
   | 'allowsAnyQueue'
@@ -119,7 +120,7 @@ export class LocalAccess implements Omit<
     return this.#configured.size > 0 || this.#users.size > 0;
   }
 
-  login(credentials: Credentials): Identity | undefined {
+  login(credentials: Credentials): KnownUser | undefined {
     const { user } = credentials;
     const identity = this.#identityOf(user);
     if (credentials.mechanism === 'EXTERNAL' || !this.enforced) return identity;
@@ -130,10 +131,11 @@ export class LocalAccess implements Omit<
     return fitsPassword(credentials.password, record.passwordHash, record.hashing) ? identity : undefined;
   }
 
-  #identityOf(user: string): Identity | undefined {
-    if (!this.enforced || this.#configured.has(user)) return { user, tags: ['administrator'] };
+  #identityOf(user: string): KnownUser | undefined {
+    if (!this.enforced || this.#configured.has(user))
+      return { user, principal: user, tags: ['administrator'] };
     const record = this.#users.get(user);
-    return record === undefined ? undefined : { user, tags: record.tags };
+    return record === undefined ? undefined : { user, principal: user, tags: record.tags };
   }
 
   /**

@@ -21,23 +21,23 @@ interface Sources {
 export function checkLogin(
   sources: Sources,
   credentials: Credentials,
-  origin: Origin | undefined,
+  origin: Origin,
 ): Identity | undefined | Promise<Identity | undefined> {
   const { identity, local, importedUsers } = sources;
   const { user } = credentials;
   const port =
-    origin?.protocol === SHARED_PORT && identity.sharedPort?.isRequired() === true
+    origin.protocol === SHARED_PORT && identity.sharedPort?.isRequired() === true
       ? identity.sharedPort
       : undefined;
   if (!identity.required && !local.enforced && port === undefined)
-    return { user, tags: ['administrator'], origin };
+    return { user, principal: user, tags: ['administrator'], origin };
   let found = importedUsers?.login(credentials);
   if (credentials.mechanism === 'EXTERNAL')
-    found ??= identity.required ? { user, tags: [] } : local.login(credentials);
+    found ??= identity.required ? { user, principal: user, tags: [] } : local.login(credentials);
   else if (identity.required) {
     if (found === undefined && !isListed(sources, user, credentials.password))
       return checkPassword(identity, credentials, origin);
-    found ??= { user, tags: [] };
+    found ??= { user, principal: user, tags: [] };
   } else if (local.enforced || port?.accepts(user, credentials.password) === true)
     found = local.login(credentials);
   if (found === undefined || importedUsers?.isRemoteGuest(found, origin) === true)
@@ -58,7 +58,7 @@ export function isListed({ identity, local }: Sources, user: string, password: s
 async function checkPassword(
   identity: LoginService,
   credentials: Credentials & { readonly password: string },
-  origin: Origin | undefined,
+  origin: Origin,
 ): Promise<Identity | undefined> {
   const token = passwordToken(identity, credentials.user, credentials.password);
   // Every kind of invalid token gets the same answer: the login is refused.
@@ -75,6 +75,6 @@ async function checkPassword(
 }
 
 /** A client that goes on to present a token in another dialect begins anonymously, which is no failed login. */
-function countedOrigin(credentials: Credentials, origin: Origin | undefined): Origin | undefined {
+function countedOrigin(credentials: Credentials, origin: Origin): Origin | undefined {
   return 'isDefault' in credentials ? undefined : origin;
 }

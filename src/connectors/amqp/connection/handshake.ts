@@ -9,7 +9,7 @@ import { FRAME_MIN_SIZE } from '../wire/frames.js';
 import type { Method, MethodArgs } from '../wire/methods.js';
 import { ReplyError } from '../wire/reply.js';
 import { mechanismsFor, readCredentials, refusedLogin } from './sasl.js';
-import type { Origin } from '../../../core/access/resource.js';
+import { UNKNOWN_HOST, type Origin } from '../../../core/access/resource.js';
 import type { StrictMode } from '../../../core/strict/strict-mode.js';
 import { AMQP_POINTS } from '../strict-points.js';
 
@@ -55,7 +55,7 @@ export class Handshake {
   #expected: 'connection.start-ok' | 'connection.tune-ok' | 'connection.open' | 'nothing' = 'nothing';
   /** The client has sent its credentials, and waits for connection.tune. */
   #owesTune = false;
-  #identity: Identity = { user: '', tags: [] };
+  #identity: Identity = { user: '', principal: '', tags: [], origin: UNKNOWN_HOST };
   #clientProperties: FieldTable = new Map();
   #mechanism = '';
   #secret: string | undefined;

@@ -38,6 +38,7 @@ import { keysOf } from '../mapping/publish-properties.js';
 import { PublishRouter } from '../publishing/router.js';
 import { encodeRoute } from '../mapping/message-origin.js';
 import { encodeProperties, type Properties } from '../wire/properties.js';
+import { NO_HOST } from '../../../core/access/resource.js';
 
 type Declared<List extends 'exchanges' | 'queues' | 'bindings'> = AmqpConfig[List][number];
 
@@ -252,7 +253,8 @@ async function clientOf(
   const access = client === undefined ? FREE_ACCESS : rulesOnly(all);
   return new InProcessClient({ ...context, access }, vhost, {
     user: client?.clientId ?? senderId,
-    principal: client?.principal,
+    principal: client?.principal ?? senderId,
+    origin: client?.origin ?? NO_HOST,
     tags: [],
   });
 }

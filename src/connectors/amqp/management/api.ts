@@ -1,5 +1,5 @@
 import type { Table } from '../../../input/schemas/read.js';
-import { principalIn } from '../access/access-policy.js';
+import { clientFor } from '../access/access-policy.js';
 import type { Identity, ListedClient, Wants, Suffice } from '../model/clients.js';
 import { isImported } from '../access/imported-users.js';
 import type { LocalAccess } from '../access/local-access.js';
@@ -98,9 +98,7 @@ export class Api {
     if (this.hasTag(identity, tag, vhost)) return;
     const { clients, importedUsers, topology } = this.context;
     const channel = vhost === undefined ? channelName('amqp') : topology.mapping.wholeVhost(vhost);
-    clients
-      .clientOf(principalIn(identity), identity.origin)
-      .noteRefusal({ kind: 'queue', access: 'manage', channel });
+    clientFor(clients, identity).noteRefusal({ kind: 'queue', access: 'manage', channel });
     const hasRights = importedUsers.standing === 'secured' && !isImported(identity);
     throw notAuthorised(
       hasRights ? `${NOT_AUTHORISED}: this needs read, write and manage on '${channel}'` : NOT_AUTHORISED,

@@ -1,6 +1,6 @@
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { Listing } from './views/lists.js';
-import { principalIn } from '../access/access-policy.js';
+import { clientFor } from '../access/access-policy.js';
 import { inSlices, runInSlices } from '../../../base/slices.js';
 import { BrokerError } from '../../../core/errors.js';
 import { countRequestBodies } from '../../../transport/api/body-budget.js';
@@ -77,7 +77,7 @@ export async function managementApp(api: Api): Promise<{ readonly app: FastifyIn
 }
 
 function audit({ context }: Api, { method, rights }: Route, { identity }: Login, url: string): void {
-  const client = context.clients.clientOf(principalIn(identity), identity.origin);
+  const client = clientFor(context.clients, identity);
   const [path = ''] = url.split('?', 1);
   if (rights.audit === 'change') client.noteChange(method, path);
   else if (rights.audit === 'read') client.noteRead(method, path);

@@ -6,7 +6,7 @@ import type { Vhost } from '../topology/vhost.js';
 import type { Api } from './api.js';
 import type { ApiCall } from './routes/route.js';
 import { badRequest, notAuthorised, notFound } from './http-error.js';
-import { principalIn } from '../access/access-policy.js';
+import { clientFor } from '../access/access-policy.js';
 import { isImported, WHOLE_BROKER } from '../access/imported-users.js';
 
 export const SALT_BYTES = 4;
@@ -89,9 +89,7 @@ function requireChangeable({ context }: Api, { identity }: ApiCall, name: string
   if (obstacle === undefined) return;
   const reason = `Cannot create or change user '${name}': ${obstacle}`;
   if (importedUsers.obstacle(name, undefined) !== undefined) throw badRequest(reason);
-  clients
-    .clientOf(principalIn(identity), identity.origin)
-    .noteRefusal({ kind: 'queue', access: 'manage', channel: WHOLE_BROKER });
+  clientFor(clients, identity).noteRefusal({ kind: 'queue', access: 'manage', channel: WHOLE_BROKER });
   throw notAuthorised(reason);
 }
 

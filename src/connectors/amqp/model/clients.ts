@@ -3,12 +3,15 @@ import type { Origin } from '../../../core/access/resource.js';
 /** The authenticated user of a connection. */
 export interface Identity {
   readonly user: string;
-  /** The user with the groups of its token. Read it with `principalIn`. */
-  readonly principal?: string | undefined;
+  /** The user with the groups of its token. The broker's access rules check this. */
+  readonly principal: string;
   /** RabbitMQ's user tags, e.g. `administrator`. */
   readonly tags: readonly string[];
-  readonly origin?: Origin | undefined;
+  readonly origin: Origin;
 }
+
+/** A user whose credentials are right, before the login adds where they came from. */
+export type KnownUser = Omit<Identity, 'origin'>;
 
 /** An open connection, as it counts against the limits on connections and channels. */
 export interface Occupant {

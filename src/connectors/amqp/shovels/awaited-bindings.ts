@@ -1,10 +1,10 @@
-import { nameOf } from '../../../core/access/principal.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { weightOf } from '../topology/consistent-hash.js';
 import { routingTypeOf, type Binding, type ExchangeDefinition } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { EMPTY_TABLE } from '../wire/field-table.js';
 import { SHOVEL_KIND, type ShovelRecord } from '../model/shovels.js';
+import { shovelIdentity } from './owner.js';
 
 /** The bindings of the shovels that copy from a new exchange. A shovel's queue is in the virtual host of its source. */
 export function awaitedBindings(
@@ -17,7 +17,7 @@ export function awaitedBindings(
     .list<ShovelRecord>(SHOVEL_KIND)
     .flatMap(({ value: { value, owner, copyQueue = '' } }) => {
       if (value['src-exchange'] !== source || !vhost.queues.has(copyQueue)) return [];
-      const identity = { user: nameOf(owner ?? ''), principal: owner, tags: [] };
+      const identity = shovelIdentity(owner);
       if (owner !== undefined && !access.rulesAllow(identity, vhost.name, 'read', source)) return [];
       const routingKey = (value['src-exchange-key'] ?? '') as string;
       const binding: Binding = {

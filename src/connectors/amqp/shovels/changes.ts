@@ -14,15 +14,19 @@ import { SHOVEL_KIND, type CopyBinding, type ShovelRecord } from '../model/shove
 import { HIDDEN, mapUris, withoutPasswords } from './uri.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
 import type { AdminContext } from './running.js';
+import { requireAllowedAtHost } from './owner.js';
+import type { Origin } from '../../../core/access/resource.js';
 
 type NewShovel = Omit<ShovelRecord, 'value' | 'copyQueue' | 'replacedQueue' | 'formerBindings'> & {
   readonly value: unknown;
+  /** Where the request comes from. */
+  readonly origin: Origin;
 };
 
 /** Creates or replaces a shovel. An unchanged one keeps running. The caller must be an administrator. Throws InvalidShovel. */
 export function putShovel(
   context: ConnectionContext,
-  { vhost, name, owner, value: given }: NewShovel,
+  { vhost, name, owner, origin, value: given }: NewShovel,
 ): Promise<void> {
   const { broker, ids } = context;
   const key = resourceKey(vhost, name);
@@ -34,6 +38,7 @@ export function putShovel(
     const value = (isObject(given) ? withStoredPasswords(given, before) : given) as Table;
     const plan = planOf(value);
     checkEndpoints(context, plan, owner);
+    if (owner !== undefined) requireAllowedAtHost(context.access, plan, owner, origin);
     if (before === undefined && broker.registry.count(SHOVEL_KIND) >= SHOVEL_LIMITS.shovels)
       throw new InvalidShovel(`There can be at most ${SHOVEL_LIMITS.shovels} shovels`);
     if (before?.owner === owner && isDeepStrictEqual(before?.value, value)) return;

@@ -1,6 +1,5 @@
 import { Socket } from 'node:net';
 import { bufferOf } from '../../../base/bytes.js';
-import { nameOf } from '../../../core/access/principal.js';
 import type { Table } from '../../../input/schemas/read.js';
 import { FREE_ACCESS, rulesOnly } from '../access/access-policy.js';
 import type { ConnectionContext } from '../connection/context.js';
@@ -23,6 +22,7 @@ import type { QueueDeleteArgs } from '../channel/operations/queue-delete.js';
 import type { Vhost } from '../topology/vhost.js';
 import { PublishLedger } from '../../../transport/publishes/publish-ledger.js';
 import { unansweredRefusalOf } from '../errors.js';
+import { shovelIdentity } from './owner.js';
 
 export interface LocalLogin {
   readonly vhost: string;
@@ -79,7 +79,7 @@ export class LocalSession implements Session {
         close: fail,
       },
       {
-        identity: { user: nameOf(owner ?? ''), principal: owner, tags: [] },
+        identity: shovelIdentity(owner),
         secret: undefined,
         mechanism: 'none',
         vhost,

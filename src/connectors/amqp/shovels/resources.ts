@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { ACCESSES } from '../../../core/access/resource.js';
+import { NO_HOST, ACCESSES } from '../../../core/access/resource.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
@@ -122,7 +122,11 @@ function operationsOf(context: AdminContext): ResourceOperations<v.InferOutput<t
   const put = async ({ client }: Actor, definition: v.InferOutput<typeof DEFINITION>): Promise<void> => {
     try {
       context.topology.vhosts.open(definition.vhost);
-      await putShovel(context, { ...definition, owner: client?.principal });
+      await putShovel(context, {
+        ...definition,
+        owner: client?.principal,
+        origin: client?.origin ?? NO_HOST,
+      });
     } catch (caught) {
       throw caught instanceof InvalidShovel
         ? new BrokerError('invalid-argument', `Invalid shovel: ${caught.message}`)

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/clock.js';
-import { principalIn } from '../access/access-policy.js';
+import { clientFor } from '../access/access-policy.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Provenance } from '../../../core/message.js';
@@ -142,7 +142,7 @@ export class PublishEvents {
     const { exchange, routingKey } = args;
     if (exchange !== '' || routingKey.startsWith(REPLY_QUEUE)) return undefined;
     if (this.#meant?.routingKey !== routingKey || this.#meant.version !== vhost.version) {
-      const queue = clients.clientOf(principalIn(identity)).suggest(knownNames(this.#host, args));
+      const queue = clientFor(clients, identity).suggest(knownNames(this.#host, args));
       this.#meant = { routingKey, version: vhost.version, queue };
     }
     return this.#meant.queue;

@@ -1,5 +1,5 @@
 import type { ChannelName } from '../../../core/channel-name.js';
-import { principalIn, type AccessPolicy } from '../access/access-policy.js';
+import { clientFor, type AccessPolicy } from '../access/access-policy.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { MessageContent, MessageEvents } from '../../../core/ports/observer.js';
@@ -58,7 +58,7 @@ export function reportRefusedPublish(
   caught: unknown,
 ): void {
   if (!host.events.isObserved) return;
-  host.clients.clientOf(principalIn(host.identity)).reportRefused(brokerErrorOf(caught), () => {
+  clientFor(host.clients, host.identity).reportRefused(brokerErrorOf(caught), () => {
     return {
       resource: channelOf(host.topology.mapping, host.vhost.name, addresseeOf(route)),
       messageId: messageIdIn(properties),
@@ -70,7 +70,7 @@ export function reportRefusedPublish(
 
 /** Reports a copy of a routed publish. */
 export function reportRefusedCopy(host: RefusalHost, copy: OutgoingMessage, error: BrokerError): void {
-  host.clients.clientOf(principalIn(host.identity)).reportRefused(error, () => {
+  clientFor(host.clients, host.identity).reportRefused(error, () => {
     const queue: ChannelName = host.events.placeNamed(copy.channel)?.resource ?? copy.channel;
     const exchange = copy.provenance?.source;
     const parts = partsOf(copy);

@@ -1,4 +1,4 @@
-import type { Origin } from '../../../core/access/resource.js';
+import { UNKNOWN_HOST, type Origin } from '../../../core/access/resource.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { originOfConnection, originOfSocket } from '../../../transport/net/consumer-connection.js';
 import { authorize } from '../../kit/access/declarations.js';
@@ -46,7 +46,7 @@ export class Calls {
     const path = pathOf(exchange.url);
     const { clients } = this.#services;
     const config = callerConfig(this.#services.config, { exchange, parameters });
-    const caller = clients.clientOf(senderId, clients.hasRules ? originOfExchange(exchange) : undefined);
+    const caller = clients.clientOf(senderId, clients.hasRules ? originOfExchange(exchange) : UNKNOWN_HOST);
     const client = clients.hasRules ? caller : undefined;
     const shared = this.#servicesWith(caller.broker);
     let services = config === shared.config ? shared : { ...shared, config };
@@ -124,7 +124,7 @@ function senderOf(accessKey: string): string {
   return ACCESS_KEY.test(accessKey) ? accessKey : ANONYMOUS;
 }
 
-function originOfExchange(exchange: Exchange): Origin | undefined {
+function originOfExchange(exchange: Exchange): Origin {
   return 'forwarded' in exchange
     ? originOfConnection(exchange.forwarded.connection)
     : originOfSocket(exchange.socket);

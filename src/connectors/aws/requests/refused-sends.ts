@@ -15,6 +15,7 @@ import { brokerErrorOf } from '../shared/calls/in-process-call.js';
 import type { Input } from '../shared/calls/input.js';
 import { headOf } from './query-operation.js';
 import type { Exchange } from './request-call.js';
+import { UNKNOWN_HOST } from '../../../core/access/resource.js';
 
 /** The operations that send, each with the parameter that lists its entries if it is a batch. */
 const SENDS: ReadonlyMap<string, string | undefined> = new Map([
@@ -61,7 +62,7 @@ export function reportRefusedEntries(request: SendRequest, { Failed = [] }: Batc
 }
 
 function report(request: SendRequest, error: BrokerError, entries: readonly Input[]): void {
-  request.services.clients.clientOf(request.senderId).reportRefused(error, (): RefusedSend => {
+  request.services.clients.clientOf(request.senderId, UNKNOWN_HOST).reportRefused(error, (): RefusedSend => {
     const [prefix, kind, typed] =
       request.service === 'sqs'
         ? [SQS_PREFIX, QUEUE_KIND, queueUsedBy(request) ?? '']

@@ -170,7 +170,11 @@ export class RestGateway {
 
   #refuseUnread(exchange: WholeRequest, peerName: string | undefined, caught: unknown): void {
     const match = this.#matcher.match(exchange.method, splitUrl(exchange.url).path);
-    const shown = { authorization: exchange.header('authorization'), peerName };
+    const shown = {
+      authorization: exchange.header('authorization'),
+      peerName,
+      origin: undefined,
+    };
     if (match?.target.route.rpc === 'Publish')
       this.#options.onUnreadPublish?.(match.value, shown, brokerErrorOf(caught));
     replyError(exchange, statusOf(caught));

@@ -1,4 +1,4 @@
-import { QUOTA_KIND, RULE_KIND } from '../../../core/access/resource.js';
+import { type Origin, QUOTA_KIND, RULE_KIND } from '../../../core/access/resource.js';
 import { isAdministrator } from '../../kit/access/administrator.js';
 import type { Clients } from '../../kit/access/clients.js';
 import { WILDCARD, type ScramUsers, type StoredRules } from '../../kit/access/stored-access.js';
@@ -63,9 +63,9 @@ export class Authorizer {
     return this.clients.hasRules || this.#superUsers.size > 0;
   }
 
-  isSuperUser(principal: string): boolean {
+  isSuperUser(principal: string, origin: Origin): boolean {
     return this.clients.hasRules
-      ? isAdministrator(this.clients.clientOf(principal))
+      ? isAdministrator(this.clients.clientOf(principal, origin))
       : this.#superUsers.has(principal);
   }
 }

@@ -44,7 +44,7 @@ export class ClientAccess {
   }
 
   get isSuperUser(): boolean {
-    return this.#authorizer.isSuperUser(this.#principal);
+    return this.#authorizer.isSuperUser(this.#principal, this.#origin);
   }
 
   /** Whether the client lacks even what every other user may do, such as reading the broker's settings, unless an ACL allows it. */
@@ -83,6 +83,11 @@ export class ClientAccess {
     otherwise: (client: ProtocolClient) => boolean,
   ): boolean {
     return this.#verdict(operation, resource) ?? (!this.needsAcls && otherwise(this.#client));
+  }
+
+  /** Whether an ACL denies it, and the client is no super user. */
+  isDenied(operation: Operation, resource: NamedResource): boolean {
+    return this.#verdict(operation, resource) === false;
   }
 
   /** For what needs no right unless ACLs say so. A refusal is audited. */
@@ -152,8 +157,8 @@ export class ClientAccess {
   #evaluate(operation: Operation, resource: NamedResource): Verdict {
     const { rules, allowsUncovered } = this.#authorizer;
     if (allowsUncovered && rules?.covers(resource) === false) return true;
-    const own = (rules?.matching(nameOf(this.#principal), this.#origin.address, resource) ?? []).filter(
-      (rule) => isAbout(operation, rule),
+    const own = (rules?.matching(nameOf(this.#principal), this.#origin, resource) ?? []).filter((rule) =>
+      isAbout(operation, rule),
     );
     return own.length === 0 ? undefined : own.every(({ isAllowed }) => isAllowed);
   }

@@ -36,7 +36,7 @@ export interface Clients {
   /** Absent unless a storage quota is configured. */
   readonly storageQuotas?: StorageQuotas | undefined;
   /** With access rules, an id gets the same object for a while. Without them, all clients share one broker. */
-  clientOf(principal: string, origin?: Origin): ProtocolClient;
+  clientOf(principal: string, origin: Origin): ProtocolClient;
   /** See `Gatekeeper.decidedClient`. */
   decidedClient(principal: string, origin: Origin, decide: Decision): ProtocolClient;
   /** Calls `seen` after each change of anybody's rights. Returns the function that stops that. */
@@ -62,6 +62,7 @@ export function createClients(
   const wrap = (client: Client): ProtocolClient => ({
     clientId: client.clientId,
     principal: client.principal,
+    origin: client.origin,
     isChecked: client.isChecked,
     isIsolated: client.isIsolated,
     broker: brokerOf(client.broker),

@@ -7,6 +7,7 @@ import { OpenGate, PolicyGate } from '../../../core/access/gatekeeper.js';
 import { AccessPolicy } from '../../../core/access/policy.js';
 import { channelName } from '../../../core/channel-name.js';
 import { authorize, need, type Declaration } from './declarations.js';
+import { NO_HOST } from '../../../core/access/resource.js';
 
 const POLICY = new AccessPolicy([
   { clientId: '.*', channel: 'a|b', kinds: ['queue'], accesses: ['read', 'write'] },
@@ -20,7 +21,7 @@ const open = () => openBroker({ journal: new MemoryJournal(), clock: new ManualC
 describe('a declaration', () => {
   it('is checked as a whole, and audited only on success', async () => {
     const observer = { refused: vi.fn(), changed: vi.fn() };
-    const client = new PolicyGate(await open(), POLICY, observer).clientOf('ann');
+    const client = new PolicyGate(await open(), POLICY, observer).clientOf('ann', NO_HOST);
     expect(() => authorize(client, 'move', MOVE, 'c')).toThrow('may not write queue c');
     const audit = authorize(client, 'move', MOVE, 'b');
     expect(observer.changed).not.toHaveBeenCalled();
@@ -31,7 +32,7 @@ describe('a declaration', () => {
   it('is not evaluated without rules', async () => {
     const needs = vi.fn();
     expect(
-      authorize(new OpenGate(await open()).clientOf('ann'), 'move', { ...MOVE, needs }, 'b'),
+      authorize(new OpenGate(await open()).clientOf('ann', NO_HOST), 'move', { ...MOVE, needs }, 'b'),
     ).toBeUndefined();
     expect(needs).not.toHaveBeenCalled();
   });
@@ -43,7 +44,7 @@ it.each([true, false])(
     const broker = await open();
     const channel = channelName('a');
     await broker.change([{ do: 'create-queue', channel, settings: { isInternal: true } }]);
-    const client = new PolicyGate(broker, POLICY, undefined, isolates).clientOf('ann');
+    const client = new PolicyGate(broker, POLICY, undefined, isolates).clientOf('ann', NO_HOST);
     const [{ status }] = await Promise.allSettled([
       client.broker.purge(channel, { ready: true, delayed: true, inFlight: true }),
     ]);

@@ -104,7 +104,10 @@ export function passwordToken({ users }: Identity, name: string, password: strin
 }
 
 /** The token that a client is known by, if it is known by one: tokens are not looked at unless they are required. */
-export function shownToken(identity: Identity, { authorization }: Shown): string | undefined {
+export function shownToken(
+  identity: Identity,
+  { authorization }: Pick<Shown, 'authorization'>,
+): string | undefined {
   const token = identity.required ? tokenOf(authorization ?? '', identity) : '';
   return token === '' ? undefined : token;
 }
@@ -115,7 +118,7 @@ export function shownToken(identity: Identity, { authorization }: Shown): string
  */
 export function watchShown(
   identity: Identity,
-  shown: Shown,
+  shown: Pick<Shown, 'authorization'>,
   over: (refusal: BrokerError) => void,
 ): () => void {
   const token = shownToken(identity, shown);

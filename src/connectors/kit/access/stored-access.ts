@@ -1,5 +1,5 @@
 /** The parts of the broker's access rules and users that a protocol's own admin requests can change (ADR-0094). */
-import type { Access } from '../../../core/access/resource.js';
+import type { Access, Origin } from '../../../core/access/resource.js';
 import type { ScramHash, Secret } from './secrets.js';
 
 /** As a rule's user, host or whole name: any. */
@@ -31,7 +31,7 @@ export interface StoredRules {
   list(): readonly StoredRule[];
   /** Whether any user has a rule for the resource. */
   covers(resource: NamedResource): boolean;
-  matching(user: string, address: string, resource: NamedResource): readonly StoredRule[];
+  matching(user: string, origin: Origin, resource: NamedResource): readonly StoredRule[];
   /** Rejects with `invalid-argument` if the host could never match. A rule that exists is left alone. */
   add(rule: StoredRule): Promise<void>;
   remove(rule: StoredRule): Promise<void>;

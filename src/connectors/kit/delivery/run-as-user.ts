@@ -2,6 +2,7 @@ import type { Client } from '../../../core/access/gatekeeper.js';
 import { isPlainName, nameOf } from '../../../core/access/principal.js';
 import type { Log } from '../../../base/log.js';
 import type { Need, Right } from '../access/declarations.js';
+import { type Origin, NO_HOST } from '../../../core/access/resource.js';
 
 /** The user on whose behalf something delivers, and the rights that this user must keep (ADR-0078). */
 export interface RunAsUser {
@@ -11,7 +12,7 @@ export interface RunAsUser {
 }
 
 interface Gate {
-  clientOf(principal: string): Client;
+  clientOf(principal: string, origin: Origin): Client;
 }
 
 const VERBS: Readonly<Record<Right, string>> = {
@@ -34,7 +35,7 @@ function followsRights(owner: Client): boolean {
 /** Why nothing may be delivered now, for an operator. Undefined while deliveries may go on. */
 export function pauseReason(gate: Gate, runAsUser: RunAsUser | undefined): string | undefined {
   if (runAsUser?.owner === undefined) return undefined;
-  const owner = gate.clientOf(runAsUser.owner);
+  const owner = gate.clientOf(runAsUser.owner, NO_HOST);
   const missing = runAsUser.needs.find((one) => !hasRight(owner, one));
   if (missing === undefined || !followsRights(owner)) return undefined;
   return `Its owner ${nameOf(runAsUser.owner)} may not ${VERBS[missing.right]} ${missing.channel}. Restore that right, or set it up again as a user who has it.`;

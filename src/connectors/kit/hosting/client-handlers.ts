@@ -21,6 +21,7 @@ import { TokenBoundCall } from '../../../transport/grpc/token-bound-call.js';
 import { originOfConnection, socketOf } from '../../../transport/net/consumer-connection.js';
 import type { Pause, Quota, Sent } from '../quotas/quota.js';
 import { InterceptedCall } from './intercepted-call.js';
+import { UNKNOWN_HOST } from '../../../core/access/resource.js';
 
 export interface ClientHandlersOptions {
   readonly service: ServiceDefinition;
@@ -47,7 +48,7 @@ export interface ClientHandlersOptions {
 /** Wraps a service's handlers so that each call is authenticated and then served with that client's permissions. */
 export function clientHandlers(options: ClientHandlersOptions): ServiceHandlers {
   const { clients, identity, certificates, handlersOf, service, open } = options;
-  const anonymous = handlersOf(clients.clientOf(ANONYMOUS));
+  const anonymous = handlersOf(clients.clientOf(ANONYMOUS, UNKNOWN_HOST));
   if (!clients.hasRules && !identity.required && !certificates && clients.quotas === undefined)
     return anonymous;
   const handlers = new ClientHandlers(options);
@@ -231,5 +232,5 @@ function quotaOf({ quota }: ProtocolClient, { metadata }: AnyCall): Quota | unde
 }
 
 function shownOn({ metadata }: AnyCall): Shown {
-  return { authorization: metadata.get('authorization'), peerName: metadata.peerName };
+  return { authorization: metadata.get('authorization'), peerName: metadata.peerName, origin: undefined };
 }

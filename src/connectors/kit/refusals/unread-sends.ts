@@ -2,6 +2,7 @@ import type { Clients } from '../access/clients.js';
 import { ANONYMOUS, clientIdOf, type Identity, type Shown } from '../access/identity.js';
 import type { MessageEvents } from '../../../core/ports/observer.js';
 import type { RefusedSend } from './refused-sends.js';
+import { UNKNOWN_HOST } from '../../../core/access/resource.js';
 
 /** Reports a send that a transport has refused before any handler knew its client. Nothing is reported without valid credentials. */
 export function reportUnread(
@@ -17,7 +18,9 @@ export function reportUnread(
   const report = async (): Promise<void> => {
     const clientId = await clientIdOf(context.identity, shown);
     const own = clientId === undefined ? send : { ...send, sender: undefined };
-    context.clients.clientOf(clientId ?? ANONYMOUS).reportRefused(error, () => own);
+    context.clients
+      .clientOf(clientId ?? ANONYMOUS, shown.origin ?? UNKNOWN_HOST)
+      .reportRefused(error, () => own);
   };
   report().catch(() => undefined);
 }

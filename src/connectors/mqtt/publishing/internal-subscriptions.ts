@@ -13,6 +13,7 @@ import {
 import { copyingAll, type Subscriber, type Subscription } from './subscriber.js';
 import type { StoredMessage } from '../../../core/message.js';
 import { ORIGIN_PROTOCOL, readOrigin } from '../messages/message.js';
+import { NO_HOST } from '../../../core/access/resource.js';
 
 interface InternalSubscriptionRecord {
   readonly filter: string;
@@ -123,7 +124,8 @@ export class InternalSubscriptions implements InternalSubscription {
     this.#active.delete(channel);
     if (record === undefined) return;
     const needed = { kind: 'queue', access: 'read', channel: topicChannel(record.filter) } as const;
-    const mayReadFilter: MayRead = (user) => user === undefined || context.clients.clientOf(user).may(needed);
+    const mayReadFilter: MayRead = (user) =>
+      user === undefined || context.clients.clientOf(user, NO_HOST).may(needed);
     const subscription = copyingAll(
       new InternalSubscriptionSubscriber(channel, record.owner, mayReadFilter),
       record.filter,

@@ -30,6 +30,7 @@ import { NearFilters } from './near-filters.js';
 import type { Qos } from '../wire/packets.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import { MQTT_RIGHTS } from '../topics/declarations.js';
+import { NO_HOST } from '../../../core/access/resource.js';
 
 export interface Publication {
   readonly message: Message;
@@ -280,13 +281,13 @@ export class Publisher {
     return events.isObserved ? new PublishTrace(events, message, { id: id ?? ids.uuid(), at }) : undefined;
   }
 
-  /** Undefined without access rules. A filter's own name does not say which topics it matches, so each topic is checked too. */
+  /** Undefined without access rules. A filter's own name does not say which topics it matches, so each topic is checked too. A session has no host, so its connection is checked again at the delivery. */
   #readersOf(topic: string): MayRead | undefined {
     const { clients } = this.#parts.context;
     if (!clients.hasRules) return undefined;
     const channel: ChannelName = topicChannel(topic);
     return (user) =>
-      user === undefined || clients.clientOf(user).may({ kind: 'queue', access: 'read', channel });
+      user === undefined || clients.clientOf(user, NO_HOST).may({ kind: 'queue', access: 'read', channel });
   }
 
   #sendDirect(

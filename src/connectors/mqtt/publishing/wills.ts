@@ -10,6 +10,7 @@ import type { Subscriber } from './subscriber.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import { MQTT_RIGHTS } from '../topics/declarations.js';
+import { NO_HOST } from '../../../core/access/resource.js';
 
 export const WILL_KEY = 'will ';
 const RETRY_MS = 1000;
@@ -139,7 +140,7 @@ export class Wills {
     if (user === undefined) return true;
     if (isBrokerUser === true && identity.users?.has(nameOf(user)) === false) return false;
     try {
-      this.requireAllowed(clients.clientOf(user), message.topic);
+      this.requireAllowed(clients.clientOf(user, NO_HOST), message.topic);
       return true;
     } catch (error) {
       this.#parts.warn('Discarded an MQTT will that its owner may no longer publish', error);

@@ -18,6 +18,7 @@ import type { Shares } from './shares.js';
 import type { SourceOptions } from './source.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import { MQTT_RIGHTS } from '../topics/declarations.js';
+import { NO_HOST } from '../../../core/access/resource.js';
 
 /** Of all filters of a session. Its registry entry holds them, and may have 1 MiB. */
 const FILTERS_LENGTH_MAX = 400_000;
@@ -271,7 +272,8 @@ export class Subscriptions {
   /** A session of the configuration joins the group that it names. */
   #ownGroup({ link, createdBy }: Session, group: string, filter: string): string | undefined {
     const client =
-      link?.client ?? (createdBy === undefined ? undefined : this.#parts.context.clients.clientOf(createdBy));
+      link?.client ??
+      (createdBy === undefined ? undefined : this.#parts.context.clients.clientOf(createdBy, NO_HOST));
     const joined = client && this.#shares.groupToJoin(client, group, filter);
     return joined === group ? undefined : joined;
   }

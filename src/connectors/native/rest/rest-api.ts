@@ -169,7 +169,11 @@ export class RestApi {
 
   #onUnread(exchange: HttpExchange, operation: string, problem: string): void {
     const metadata = this.#metadata(exchange);
-    const shown = { authorization: metadata.get('authorization'), peerName: metadata.peerName };
+    const shown = {
+      authorization: metadata.get('authorization'),
+      peerName: metadata.peerName,
+      origin: undefined,
+    };
     this.#options.onUnread?.(operation, shown, new BrokerError('invalid-argument', problem));
   }
 

@@ -6,7 +6,7 @@ import { withFaults } from '../../../connectors/kit/access/with-faults.js';
 import { MemoryJournal, type MemoryImage } from '../../../journal/memory/index.js';
 import { PolicyGate } from '../../access/gatekeeper.js';
 import { AccessPolicy } from '../../access/policy.js';
-import { AccessDenied } from '../../access/resource.js';
+import { NO_HOST, AccessDenied } from '../../access/resource.js';
 import { openBroker } from '../../broker.js';
 import type { ChannelName } from '../../channel-name.js';
 import { PARKED } from '../../commit-types.js';
@@ -195,7 +195,7 @@ describe("a client's commits and locks", () => {
       accesses: [access],
     }));
     const gate = new PolicyGate(broker, new AccessPolicy(rules));
-    const [reader, writer] = [gate.clientOf('read').broker, gate.clientOf('write').broker];
+    const [reader, writer] = [gate.clientOf('read', NO_HOST).broker, gate.clientOf('write', NO_HOST).broker];
     const lock = await lockOf('a');
     const refused = [
       writer.groupLocks.acquire(next),

@@ -65,7 +65,10 @@ export async function runWhereServed(
   const senderId = clients.senderOf(request);
   return service === undefined || (await canPublishHere(source, client, call))
     ? runPublish(source, { client, senderId }, call)
-    : service.run({ clientId: client.principal, senderId, host: request.hostname }, call);
+    : service.run(
+        { clientId: client.principal, origin: client.origin, senderId, host: request.hostname },
+        call,
+      );
 }
 
 async function withSchemas(

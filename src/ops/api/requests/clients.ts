@@ -76,7 +76,7 @@ export class ApiClients {
   /** Calls `onInvalid` once when the request's token expires or becomes invalid. Returns a function that ends the watch. */
   watch(request: FastifyRequest, onInvalid: (refusal: BrokerError) => void): () => void {
     const { authorization } = request.headers;
-    return watchShown(this.#access.identity, { authorization, peerName: undefined }, onInvalid);
+    return watchShown(this.#access.identity, { authorization }, onInvalid);
   }
 
   /**

@@ -4,6 +4,7 @@ import { isVisible, type ResourceManager } from '../../../connectors/kit/resourc
 import type { Resource } from '../../../connectors/kit/resources/resources.js';
 import { groupsOf, nameOf } from '../../../core/access/principal.js';
 import type { Json } from '../responses/json.js';
+import { NO_HOST } from '../../../core/access/resource.js';
 
 const RESOURCES_PER_TURN = 500;
 
@@ -37,7 +38,7 @@ function describeIfOwned(resource: Resource, gate: Gate, user: string): Delivery
   // A route or a shovel cannot run for an owner who may not even see it.
   const paused =
     runAsUser === undefined
-      ? !isVisible(resource, gate.clientOf(owner))
+      ? !isVisible(resource, gate.clientOf(owner, NO_HOST))
       : pauseReason(gate, runAsUser) !== undefined;
   return { kind: resource.kind, id: resource.id, paused };
 }

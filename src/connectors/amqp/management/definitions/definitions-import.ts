@@ -1,5 +1,4 @@
 import { Slice } from '../../../../base/slices.js';
-import { principalIn } from '../../access/access-policy.js';
 import { withLongIntegers } from '../../../../base/exact-json.js';
 import { isObject } from '../../../../base/json.js';
 import type { Table } from '../../../../input/schemas/read.js';
@@ -222,9 +221,15 @@ class Import {
     if (item['component'] !== SHOVEL_COMPONENT) return;
     const { identity, password } = this.#caller;
     const [name, vhost] = [readText(item, 'name'), (await this.#vhost(item)).name];
-    const owner = password === undefined && identity.user === '' ? undefined : principalIn(identity);
+    const owner = password === undefined && identity.user === '' ? undefined : identity.principal;
     try {
-      await putShovel(this.#api.context, { vhost, name, owner, value: item['value'] });
+      await putShovel(this.#api.context, {
+        vhost,
+        name,
+        owner,
+        origin: identity.origin,
+        value: item['value'],
+      });
     } catch (caught) {
       if (!(caught instanceof InvalidShovel)) throw caught;
       this.#skip('parameter', item, name, `invalid shovel: ${caught.message}`);

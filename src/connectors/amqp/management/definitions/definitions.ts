@@ -17,6 +17,7 @@ import { aboutJson } from '../routes/vhosts.js';
 import type { Json } from '../../model/clients.js';
 import type { Skipped } from './entries.js';
 import type { AdminContext } from '../../shovels/running.js';
+import { NO_HOST } from '../../../../core/access/resource.js';
 
 /** Proxies and clients limit the size of headers. */
 const SKIPPED_HEADER_CHARS_MAX = 3000;
@@ -46,7 +47,7 @@ export async function importAtStart(context: AdminContext, users: LocalAccess): 
   const { definitionsFile: path, inlineDefinitions } = context.config;
   const api = new Api({ ...context, access: FREE_ACCESS }, users, () => []);
   const caller = {
-    identity: { user: '', tags: ['administrator'] },
+    identity: { user: '', principal: '', tags: ['administrator'], origin: NO_HOST },
     password: undefined,
     via: 'configuration',
   } as const;

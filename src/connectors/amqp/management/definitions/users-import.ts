@@ -1,7 +1,7 @@
 import { isObject } from '../../../../base/json.js';
 import type { Table } from '../../../../input/schemas/read.js';
 import { isLoopbackHost } from '../../../../transport/net/loopback.js';
-import { principalIn } from '../../access/access-policy.js';
+import { clientFor } from '../../access/access-policy.js';
 import type { UserRecord } from '../../access/local-access.js';
 import type { Api } from '../api.js';
 import { read, tagList, text } from '../json-input.js';
@@ -90,9 +90,7 @@ export class UsersImport {
   #audit({ name, tags }: UserRecord): void {
     const { identity, via } = this.#caller;
     if (via === 'configuration') return;
-    this.#api.context.clients
-      .clientOf(principalIn(identity), identity.origin)
-      .noteChange('import', [name, ...tags].join(' '), 'user');
+    clientFor(this.#api.context.clients, identity).noteChange('import', [name, ...tags].join(' '), 'user');
   }
 
   /** The configuration is imported at every start, also after an upgrade, so it neither gives a new kind of login nor takes one away. */

@@ -1,5 +1,4 @@
 import type { RegistryEntry } from '../../../../core/registry/types.js';
-import { principalIn } from '../../access/access-policy.js';
 import { percentEncode } from '../../../../base/percent.js';
 import type { Table } from '../../../../input/schemas/read.js';
 import { putShovel, removeShovel, shovelsOf } from '../../shovels/changes.js';
@@ -86,7 +85,13 @@ async function putShovelParameter(
 ): Promise<void> {
   const { value } = read(call.body, { value: object });
   try {
-    await putShovel(context, { vhost: vhost.name, name, value, owner: principalIn(call.identity) });
+    await putShovel(context, {
+      vhost: vhost.name,
+      name,
+      value,
+      owner: call.identity.principal,
+      origin: call.identity.origin,
+    });
   } catch (caught) {
     throw caught instanceof InvalidShovel
       ? badRequest(`Validation failed\n\n${caught.problems.join('\n')}\n`)

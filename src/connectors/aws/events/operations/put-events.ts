@@ -17,6 +17,7 @@ import type { IncomingEvent } from '../routing/router.js';
 import { EVENTS_POINTS } from '../strict-points.js';
 import { chosenError } from '../../../../core/ports/faults.js';
 import type { EventsContext } from '../context.js';
+import { UNKNOWN_HOST } from '../../../../core/access/resource.js';
 
 const ENTRIES_MAX = 10;
 const DETAIL_TYPE_CHARS_MAX = 128;
@@ -140,7 +141,7 @@ function invalidArgument(name: string, problem: string): FailedEntry {
 
 function reportRefused({ services, senderId }: Call, entry: Input, error: BrokerError): void {
   const { EventBusName: name = DEFAULT_BUS, Detail: detail } = entry;
-  services.clients.clientOf(senderId).reportRefused(error, () => ({
+  services.clients.clientOf(senderId, UNKNOWN_HOST).reportRefused(error, () => ({
     resource: busChannel((typeof name === 'string' ? busKeyOf(services.config, name) : undefined) ?? UNNAMED),
     messages: [() => ({ body: Buffer.from(typeof detail === 'string' ? detail : ''), attributes: NO_TAGS })],
   }));

@@ -25,6 +25,7 @@ import { RuleSet, type Rule } from './rule-set.js';
 import { TargetInputs } from './target-input.js';
 import type { Copies } from '../../../kit/portable/writer.js';
 import type { QueueContext } from '../../sqs/queues/queue-registry.js';
+import { UNKNOWN_HOST } from '../../../../core/access/resource.js';
 
 /** A trace keeps the text of an event up to this size, to explain its misses when asked. Those of a larger one are explained at once. */
 const KEPT_EVENT_CHARS_MAX = 8_192;
@@ -251,7 +252,9 @@ export class Router {
     if (ruleSet === undefined)
       drop('target-missing', () => {
         const keys = keysOf(broker.registry.scan(BUS_KIND, ''), ({ key }) => key);
-        const suggestion = clients.clientOf(senderId).suggest({ typed: bus, keys, channelOf: busChannel });
+        const suggestion = clients
+          .clientOf(senderId, UNKNOWN_HOST)
+          .suggest({ typed: bus, keys, channelOf: busChannel });
         return {
           reason: 'the event bus does not exist; EventBridge accepts such events and discards them',
           suggestion,

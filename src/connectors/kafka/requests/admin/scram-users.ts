@@ -8,6 +8,7 @@ import { BrokerError } from '../../../../core/errors.js';
 import type { NewScramCredential, ScramUsers } from '../../../kit/access/stored-access.js';
 import { PREFIX } from '../../topics/names.js';
 import { administering, requireSuperUser } from './outcomes.js';
+import { NO_HOST } from '../../../../core/access/resource.js';
 
 /** By Kafka's number for the mechanism. */
 const HASHES = new Map<number, ScramHash>([
@@ -108,8 +109,8 @@ async function alter(
   const { authorizer } = call.shared;
   const { clients } = authorizer;
   if (
-    authorizer.isSuperUser(name) ||
-    (clients.hasRules && (scram.isFullUser(name) || clients.clientOf(name).reaches(PREFIX)))
+    authorizer.isSuperUser(name, NO_HOST) ||
+    (clients.hasRules && (scram.isFullUser(name) || clients.clientOf(name, NO_HOST).reaches(PREFIX)))
   )
     requireSuperUser(call, 'change a user who has rights besides ACLs');
   await scram.change(name, hash, credential).catch((caught: unknown) => {

@@ -78,7 +78,11 @@ export class Router {
   /** An unauthenticated call is never forwarded. The local handler rejects it, so the client learns nothing about the cluster. */
   #authenticate({ metadata }: AnyCall): boolean | Promise<boolean> {
     try {
-      const shown = { authorization: metadata.get('authorization'), peerName: metadata.peerName };
+      const shown = {
+        authorization: metadata.get('authorization'),
+        peerName: metadata.peerName,
+        origin: undefined,
+      };
       const clientId = clientIdOf(this.#options.context.identity, shown);
       return clientId instanceof Promise ? clientId.then(() => true).catch(() => false) : true;
     } catch {
