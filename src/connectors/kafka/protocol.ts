@@ -125,7 +125,7 @@ function createServer(
     logFaultKinds: TOPIC_FAULT_KINDS,
     findConsumers: (query) => shared.faults.fetchers.findConsumers(groups, query),
   };
-  const windows = windowHooks(shared.groupSettings, context, traces);
+  const windows = windowHooks(shared.groupSettings, context, traces, shared.authorizer);
   const resources = runningResources(context, shared);
   return {
     hooks: {

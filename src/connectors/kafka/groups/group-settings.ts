@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Broker } from '../../../core/broker-api.js';
 import { retryOnConflict } from '../../../core/registry/conflicts.js';
-import type { RegistryView } from '../../../core/registry/types.js';
+import type { Change, RegistryView } from '../../../core/registry/types.js';
 import type { KafkaConfig } from '../config.js';
 import { topicNameProblem } from '../topics/names.js';
 import {
@@ -17,10 +17,12 @@ import {
 } from '../topics/topic-settings.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import { GROUP_LIMITS, requireGroupId } from './limits.js';
+import { ownerChanges, type DeadLetterChoice, type DeadLetterOwner } from './dead-letter-owners.js';
 
 /** By group id. They are in the catalog, because the leader of every log needs them. */
 export const GROUP_CONFIG_KIND = 'kafka.group-config';
 export const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name';
+export const DEAD_LETTER_COPIES = 'errors.deadletterqueue.copy.record.enable';
 
 const BY_DURATION =
   /^by_duration:P(?=.)(?:(\d{1,9})D)?(?:T(?=.)(?:(\d{1,9})H)?(?:(\d{1,9})M)?(?:(\d{1,12}(?:\.\d{0,9})?)S)?)?$/i;
@@ -42,7 +44,7 @@ const ROWS = {
   'consumer.assignment.interval.ms': [int(0), '1000', true],
   'consumer.heartbeat.interval.ms': [int(1), '5000', true],
   'consumer.session.timeout.ms': [int(1), '45000', true],
-  'errors.deadletterqueue.copy.record.enable': [BOOLEAN, 'false', false],
+  [DEAD_LETTER_COPIES]: [BOOLEAN, 'false', false],
   [DEAD_LETTER_TOPIC]: [TOPIC_NAME, '', false],
   'share.assignment.interval.ms': [int(0), '1000', true],
   'share.auto.offset.reset': [OFFSET_RESET, 'latest', false],
@@ -88,6 +90,18 @@ export function groupSetting(
   return groupConfigs(registry, groupId)[name] ?? GROUP_SETTINGS.defaultOf(name, config);
 }
 
+/** What a request or a declaration that sets these values does to the group's dead letters. */
+export function deadLetterChoiceOf(
+  named: Readonly<Record<string, string | null | undefined>>,
+  owner: DeadLetterOwner | undefined,
+): DeadLetterChoice {
+  return {
+    namesTopic: (named[DEAD_LETTER_TOPIC]?.trim() ?? '') !== '',
+    turnsCopiesOn: named[DEAD_LETTER_COPIES]?.trim().toLowerCase() === 'true',
+    owner,
+  };
+}
+
 /** Undefined unless the value of `share.auto.offset.reset` is a duration. */
 export function resetDurationMs(value: string): number | undefined {
   const parts = BY_DURATION.exec(value);
@@ -112,6 +126,7 @@ export class GroupSettings implements SettingSources {
   update(
     groupId: string,
     edit: (configs: TopicConfigs) => TopicConfigs,
+    choice: DeadLetterChoice,
     validateOnly = false,
   ): Promise<void> {
     const { registry, config } = this;
@@ -121,7 +136,8 @@ export class GroupSettings implements SettingSources {
         registry.get<TopicConfigs>(GROUP_CONFIG_KIND, groupId) ?? {};
       const value = checkedConfigs(Object.entries(edit(old)), GROUP_SETTINGS);
       for (const type of ['consumer', 'share']) this.#requireHeartbeatsInTime(type, value);
-      if (isDeepStrictEqual(value, old)) return;
+      const owners = ownerChanges(registry, groupId, value[DEAD_LETTER_TOPIC] ?? '', choice);
+      if (owners.length === 0 && isDeepStrictEqual(value, old)) return;
       if (expected === 0 && registry.count(GROUP_CONFIG_KIND) >= config.maxGroups)
         throw new KafkaError(
           ErrorCode.POLICY_VIOLATION,
@@ -129,8 +145,8 @@ export class GroupSettings implements SettingSources {
         );
       const entry = { kind: GROUP_CONFIG_KIND, key: groupId, expected };
       const isEmpty = Object.keys(value).length === 0;
-      if (!validateOnly)
-        await this.#broker.change([isEmpty ? { do: 'remove', ...entry } : { do: 'put', ...entry, value }]);
+      const change: Change = isEmpty ? { do: 'remove', ...entry } : { do: 'put', ...entry, value };
+      if (!validateOnly) await this.#broker.change([change, ...owners]);
     });
   }
 
@@ -139,7 +155,7 @@ export class GroupSettings implements SettingSources {
     for (const [i, { name, configs }] of this.config.groups.entries()) {
       const edit = (old: TopicConfigs): TopicConfigs =>
         Object.fromEntries(Object.entries({ ...old, ...configs }).filter(([, value]) => value !== ''));
-      await this.update(name, edit).catch((cause: unknown) => {
+      await this.update(name, edit, deadLetterChoiceOf(configs, undefined)).catch((cause: unknown) => {
         throw new Error(`connectors.kafka.groups[${i}] (${name}): ${(cause as Error).message}`, { cause });
       });
     }

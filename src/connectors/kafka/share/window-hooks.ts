@@ -3,19 +3,30 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import type { BatchContent, OutgoingMessage, WindowHooks } from '../../../core/message.js';
 import type { DeadLetterTarget } from '../../../core/window-types.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
-import { DEAD_LETTER_TOPIC, groupSetting, type SettingSources } from '../groups/group-settings.js';
+import {
+  DEAD_LETTER_COPIES,
+  DEAD_LETTER_TOPIC,
+  groupSetting,
+  type SettingSources,
+} from '../groups/group-settings.js';
 import { messageOfRecord, recordOfMessage } from '../records/translator.js';
 import { channelOf, recordIdOf, topicOfChannel } from '../topics/names.js';
 import { findTopic } from '../topics/topics.js';
 import { readBatchHeader } from '../wire/batch/header.js';
 import { readRecords, type KafkaRecord } from '../wire/batch/records.js';
 import type { RecordTraces } from '../tracing/record-traces.js';
+import type { LogFields } from '../../../base/log.js';
+import { nameOf } from '../../../core/access/principal.js';
+import type { Authorizer } from '../access/authorizer.js';
+import { mayCopyFrom } from '../access/copy-rights.js';
+import { deadLetterOwners } from '../groups/dead-letter-owners.js';
 
 const TOPIC_PREFIX = 'dlq.';
 const TOPIC_SWITCH = 'errors.deadletterqueue.group.enable';
 /** One step ends with the record that reaches this, because a compressed batch can hold far more. */
 const COPIED_BYTES_MAX = 4 * 2 ** 20;
 const WARN_EVERY_MS = 60_000;
+const WITHOUT_COPIES = `A share group's dead letters lack their keys and values, because the user who set them up may not read the topic. Restore that right, or set ${DEAD_LETTER_TOPIC} again as a user who has it`;
 
 /** Consumers of dead letters compare these texts with Kafka's. */
 const REJECTED = 'Offset rejected by client.';
@@ -25,8 +36,21 @@ export function windowHooks(
   sources: SettingSources,
   { clock, log }: Pick<ServerContext, 'clock' | 'log'>,
   traces: RecordTraces,
+  authorizer: Authorizer,
 ): WindowHooks {
   let warnedAt = -Infinity;
+  const warn = (text: string, fields: LogFields): void => {
+    if (Math.abs(clock.now() - warnedAt) < WARN_EVERY_MS) return;
+    warnedAt = clock.now();
+    log.warn(text, fields);
+  };
+  const mayCopy = (source: ChannelName, group: string): boolean => {
+    const { topic } = topicOfChannel(source);
+    const owners = deadLetterOwners(sources.registry, group, groupSetting(sources, group, DEAD_LETTER_TOPIC));
+    const refused = owners.find((owner) => !mayCopyFrom(authorizer, owner, topic));
+    if (refused !== undefined) warn(WITHOUT_COPIES, { group, topic, user: nameOf(refused.principal) });
+    return refused === undefined;
+  };
   return {
     report: (source, groupId, events) => traces.shared(source, groupId, events),
     reported: (source) => traces.reports.settled(source),
@@ -40,15 +64,14 @@ export function windowHooks(
     }),
     deadLetterTarget(source, group) {
       const target = findTarget(sources, source, group);
-      if ('problem' in target && Math.abs(clock.now() - warnedAt) >= WARN_EVERY_MS) {
-        warnedAt = clock.now();
-        log.warn(`A share group has archived records without dead letters: ${target.problem}`, { group });
-      }
+      if ('problem' in target)
+        warn(`A share group has archived records without dead letters: ${target.problem}`, { group });
       return target;
     },
     deadLetters(request) {
       const copies =
-        groupSetting(sources, request.window, 'errors.deadletterqueue.copy.record.enable') === 'true';
+        groupSetting(sources, request.window, DEAD_LETTER_COPIES) === 'true' &&
+        mayCopy(request.log, request.window);
       return buildDeadLetters(request, copies, clock.now());
     },
   };

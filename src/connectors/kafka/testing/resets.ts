@@ -14,6 +14,9 @@ import { nextTurn } from '../../../base/turn.js';
 import { RESET_POINTS } from '../../kit/strict-points.js';
 import { GROUP_KIND, MEMBER_KIND } from '../groups/stored-groups.js';
 import { DEAD_LETTER_TOPIC, GROUP_CONFIG_KIND, groupSetting } from '../groups/group-settings.js';
+import { DEAD_LETTER_OWNERS_KIND } from '../groups/dead-letter-owners.js';
+
+const GROUP_SETTING_KINDS = [GROUP_CONFIG_KIND, DEAD_LETTER_OWNERS_KIND];
 
 /** The topics that are remembered for one connection. */
 const NOTED_TOPICS_MAX = 10_000;
@@ -95,7 +98,7 @@ export class Resets {
       },
       revise: (kind, key, { saved, current }) => {
         // Running members carry on with the settings that they were started with.
-        if (kind === GROUP_CONFIG_KIND && this.#coordinator.find(key)?.isUnused === false)
+        if (GROUP_SETTING_KINDS.includes(kind) && this.#coordinator.find(key)?.isUnused === false)
           return saved ?? current;
         if (kind !== TOPIC_KIND || saved !== undefined || !(consumed.has(key) || isSpared(key))) return saved;
         topics.leftovers.add(key);

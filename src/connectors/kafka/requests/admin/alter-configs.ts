@@ -21,8 +21,10 @@ import {
   type ConfigResource,
 } from './config-resources.js';
 import { changeEach, invalidRequest } from './outcomes.js';
-import { DEAD_LETTER_TOPIC, GROUP_SETTINGS } from '../../groups/group-settings.js';
+import { DEAD_LETTER_TOPIC, deadLetterChoiceOf, GROUP_SETTINGS } from '../../groups/group-settings.js';
 import { requireOnCluster } from '../../session/operations.js';
+import type { DeadLetterChoice } from '../../groups/dead-letter-owners.js';
+import { requireSources } from './dead-letter-sources.js';
 
 const SET = 0;
 const DELETE = 1;
@@ -80,9 +82,12 @@ async function alter(
       if (repeated !== undefined)
         throw invalidRequest(`The request names the setting ${quoted(repeated)} more than once.`);
       if (resourceType === GROUP) {
+        const choice = choiceOf(edits, call);
+        await requireSources(call, resourceName, choice);
         await shared.groupSettings.update(
           resourceName,
           (old) => editedGroup(keptOf(old), edits, call),
+          choice,
           validateOnly,
         );
         if (!validateOnly) client.noteChange('AlterGroupConfigs', resourceName);
@@ -97,6 +102,15 @@ async function alter(
     },
   );
   return { responses };
+}
+
+function choiceOf(edits: readonly Edit[], { client, shared }: Call): DeadLetterChoice {
+  const set = edits.filter(({ configOperation = SET }) => configOperation === SET);
+  const { principal, origin } = client;
+  return deadLetterChoiceOf(
+    Object.fromEntries(set.map(({ name, value }) => [name, value])),
+    shared.authorizer.clients.hasRules ? { principal, origin } : undefined,
+  );
 }
 
 /** The broker writes a group's dead letters, so whoever chooses their topic must be allowed to write to it. */

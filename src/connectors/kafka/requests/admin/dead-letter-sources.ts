@@ -1,0 +1,25 @@
+// The rights that a change of a group's settings needs for its dead letters, which the broker writes with its own authority.
+import { AccessDenied } from '../../../../core/access/resource.js';
+import { mayCopyFrom } from '../../access/copy-rights.js';
+import type { DeadLetterChoice } from '../../groups/dead-letter-owners.js';
+import { sharedTopicsOf } from '../../groups/share/windows.js';
+import type { Call } from '../../session/handler.js';
+import { groupChannelOf } from '../../session/rights.js';
+import { channelOf } from '../../topics/names.js';
+
+/** Throws AccessDenied unless the caller may have the records of the group's present topics copied. */
+export async function requireSources(call: Call, groupId: string, choice: DeadLetterChoice): Promise<void> {
+  const { owner, namesTopic, turnsCopiesOn } = choice;
+  if (owner === undefined || !(namesTopic || turnsCopiesOn)) return;
+  const { client, shared } = call;
+  if (!client.isIsolated && (shared.authorizer.rules?.count ?? 0) === 0) return;
+  const group = await shared.groups.describe({ groupId });
+  const closed = sharedTopicsOf(shared.groupSettings.registry, group ?? {}).find(
+    ({ name }) => !mayCopyFrom(shared.authorizer, owner, name),
+  );
+  if (closed === undefined) return;
+  client.noteRefusal({ kind: 'log', access: 'read', channel: channelOf(closed.name) });
+  // The refusal must not reveal the topic's name.
+  const requirement = { kind: 'log', access: 'read', channel: groupChannelOf(groupId) } as const;
+  throw new AccessDenied(client.clientId, requirement, 'read every topic of');
+}
