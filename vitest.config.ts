@@ -205,7 +205,7 @@ export default defineConfig({
         include: HEAVY.filter((files) => files.includes('/fault/cluster/')),
       },
       { name: 'manual:pages', ...real, include: ['test/manual/pages.test.ts'] },
-      { name: 'faults:failover', ...hosts, include: ['test/failover/*.test.ts'] },
+      { name: 'faults:failover', ...hosts, include: ['test/{failover,lease-ends}/*.test.ts'] },
       { name: 'faults:cluster', ...hosts, include: [CLUSTER_FAULTS], exclude: HEAVY },
       { name: 'terraform:providers', ...real, include: ['test/terraform/**/*.test.ts'] },
     ].map((test) => ({

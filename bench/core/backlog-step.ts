@@ -83,7 +83,7 @@ async function open(folder: string, count: number, drain: boolean): Promise<void
     result = { ...result, drainPerSecond: (count - 1) / ((performance.now() - drainStart) / 1000) };
     ledger.check();
   } else {
-    await broker.settle({ tokens: first, settlement: { kind: 'nack', to: 'origin', uncounted: true } });
+    await broker.settle({ tokens: first, settlement: { kind: 'nack', to: 'origin', cause: 'recalled' } });
   }
   await broker.close();
   process.stdout.write(`${JSON.stringify(result)}\n`);

@@ -12,14 +12,36 @@ import type { OwnBroker } from '../core/own-broker.js';
 import type { ChannelName } from '../core/channel-name.js';
 import type { CopiesLeft } from '../core/log-types.js';
 import type { Placement, RoutingTarget } from '../core/ports/placement.js';
+import {
+  commitWithCauses,
+  windowRequestWithCauses,
+  withCause,
+  type FlaggedCommit,
+  type FlaggedSettleRequest,
+  type FlaggedWindowRequest,
+} from '../core/released-lease-ends.js';
+import type { BatchLogs } from '../core/batch-types.js';
+import type { WindowLeaseRequest } from '../core/window-types.js';
 
 type WithHandOut<Request> = Omit<Request, 'dispatchMode'> & { readonly handOut: DispatchMode };
+
+interface PublicBatches extends BatchLogs {
+  /** A lease without a `fetch` needs no confirmation. */
+  lease(
+    request: Omit<WindowLeaseRequest, 'fetch'> & { readonly fetch?: number },
+  ): ReturnType<BatchLogs['lease']>;
+  settle(request: FlaggedWindowRequest): ReturnType<BatchLogs['settle']>;
+}
 
 /** The broker of `startPolymq`. It also has the names that earlier releases used. */
 export interface PublicBroker extends OwnBroker {
   /** `handOut` is the older name of `dispatchMode`. */
   receive(request: ReceiveRequest | WithHandOut<ReceiveRequest>): Promise<readonly Delivery[]>;
   consume(request: ConsumeRequest | WithHandOut<ConsumeRequest>): Consumer;
+  /** A nack may have the older flag `uncounted` instead of a cause. Without either, it counts as a failed delivery. */
+  settle(request: FlaggedSettleRequest): ReturnType<OwnBroker['settle']>;
+  commit(commit: FlaggedCommit): ReturnType<OwnBroker['commit']>;
+  readonly batches: PublicBatches;
   /** These two return a promise instead for a log whose index is in the store. See `limitsOf`. */
   sequenceAt(channel: ChannelName, time: number): number;
   copiesLeft(queue: ChannelName, log: ChannelName): CopiesLeft;
@@ -36,11 +58,16 @@ const publicBrokers = new WeakMap<OwnBroker, PublicBroker>();
 export function withReleasedNames(broker: OwnBroker): PublicBroker {
   const known = publicBrokers.get(broker);
   if (known !== undefined) return known;
-  const released: Pick<PublicBroker, 'receive' | 'consume' | 'shortages' | 'lettersInto' | 'live'> = {
+  const released: Partial<PublicBroker> = {
     receive: (request) =>
       broker.receive('handOut' in request ? { ...request, dispatchMode: request.handOut } : request),
     consume: (request) =>
       broker.consume('handOut' in request ? { ...request, dispatchMode: request.handOut } : request),
+    settle: (request) => broker.settle(withCause(request)),
+    commit: (commit) => broker.commit(commitWithCauses(commit)),
+    batches: extended(broker.batches, {
+      settle: (request: FlaggedWindowRequest) => broker.batches.settle(windowRequestWithCauses(request)),
+    }),
     shortages: () => broker.resourceAlarms(),
     lettersInto: (channel) => broker.pendingDeadLetters(channel),
     live: extended(broker.live, { figures: () => broker.live.stats() }),

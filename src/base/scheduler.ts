@@ -50,6 +50,13 @@ export class Scheduler {
     this.#timer = this.#clock.after(Math.max(next - this.#clock.now(), grainMs), this.#fire);
   }
 
+  /** Handles the deadlines that are due now, without waiting for the timer. Do not call it from a source's `run`. */
+  runDue(): void {
+    if (this.#stopped) return;
+    this.#timer?.cancel();
+    this.#fire();
+  }
+
   readonly #fire = (): void => {
     this.#armedFor = Infinity;
     this.#timer = undefined;

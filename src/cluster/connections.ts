@@ -5,6 +5,8 @@ import type { Log } from '../base/log.js';
 import { BrokerError } from '../core/errors.js';
 import type { Bus, BusStream, Coordinator, Member } from './contract.js';
 import { pause } from './held-calls.js';
+import { LeaseHolders } from './lease-holders.js';
+import type { LeaseHolder } from '../core/reclaim-types.js';
 
 /** A client connection as seen by the node that accepted it. */
 export interface ConnectionHead {
@@ -27,6 +29,7 @@ export type ConnectionServer = (
   head: ConnectionHead,
   stream: BusStream,
   leaving: AbortSignal,
+  accepter: LeaseHolder,
 ) => Promise<void>;
 
 export interface ConnectionsOptions {
@@ -63,6 +66,7 @@ export class ForwardedConnections {
   /** Starts serving connections that other nodes forward. Returns a function that stops it. */
   serve(server: ConnectionServer): () => void {
     const accepters = new Map<AbortController, string>();
+    const holders = new LeaseHolders(this.#options.bus);
     return this.#options.bus.serve(SERVICE, {
       request: (from) => {
         for (const [leaving, accepter] of accepters) if (accepter === from.id) leaving.abort();
@@ -79,7 +83,9 @@ export class ForwardedConnections {
         });
         const leaving = new AbortController();
         accepters.set(leaving, from.id);
-        await server(head, stream, leaving.signal).finally(() => accepters.delete(leaving));
+        await server(head, stream, leaving.signal, holders.of(from.id)).finally(() =>
+          accepters.delete(leaving),
+        );
       },
     });
   }

@@ -70,6 +70,9 @@ export interface Coordinator {
 /** A credit-controlled stream between nodes. */
 export type BusStream = NodeStream;
 
+/** Every bus answers requests for this service, with no bytes. */
+export const PING_SERVICE = 'bus.ping';
+
 /** Node-to-node calls. `service` is a name registered with `serve` on the peer. */
 export interface Bus {
   request(member: Member, service: string, body: Uint8Array, timeoutMs: number): Promise<Uint8Array>;

@@ -14,8 +14,8 @@ const dispatchMode = { kind: 'lease', leaseMs: 0 } as const;
 
 describe('a message without a deadline that is settled while NATS elects a leader', () => {
   it.each([
-    [{ kind: 'nack', to: 'origin' }, 0, ['a', 'b']],
-    [{ kind: 'nack', to: 'origin' }, 3 * WAIT_MS, ['a', 'b']],
+    [{ kind: 'nack', cause: 'failed', to: 'origin' }, 0, ['a', 'b']],
+    [{ kind: 'nack', cause: 'failed', to: 'origin' }, 3 * WAIT_MS, ['a', 'b']],
     [{ kind: 'ack' }, 3 * WAIT_MS, ['b']],
     [{ kind: 'reject' }, 3 * WAIT_MS, ['b']],
   ] as const)(
@@ -49,7 +49,7 @@ describe('a message without a deadline that is settled while NATS elects a leade
   );
 });
 
-describe.each([{ kind: 'reject' }, { kind: 'nack', to: 'origin' }] as const)(
+describe.each([{ kind: 'reject' }, { kind: 'nack', cause: 'failed', to: 'origin' }] as const)(
   'the settlement %j, after a queue has got a dead-letter queue',
   (settlement) => {
     it.each([

@@ -183,7 +183,7 @@ export class BrokerLife {
     if (OutboxPort !== undefined && peerPartitions !== undefined)
       this.#outboxPort = new OutboxPort(this.core, peerPartitions, state);
     this.queues.deadLetters.resume();
-    this.queues.heldLeases.markInterrupted();
+    this.queues.heldLeases.inherit();
     if (this.#inheritsLeases) this.core.calls.holdsFloors = true;
     else this.queues.heldLeases.requeueRest();
     this.#outboxPort?.poll();

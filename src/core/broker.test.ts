@@ -332,10 +332,10 @@ describe('a broker', () => {
     await broker.send(['1', '2', '3', '4', '5'].map((body) => ({ ...message(body), dedupId: body })));
     const d = await broker.receive({ channel: queue, max: 4, waitMs: 0, dispatchMode: lease });
     await broker.settle({ tokens: [d[0]!], settlement: { kind: 'extend', leaseMs: 5000 } });
-    await broker.settle({ tokens: [d[1]!], settlement: { kind: 'nack', to: 'tail' } });
+    await broker.settle({ tokens: [d[1]!], settlement: { kind: 'nack', cause: 'failed', to: 'tail' } });
     await broker.settle({
       tokens: [d[2]!],
-      settlement: { kind: 'nack', to: 'origin', delayMs: 300, uncounted: true },
+      settlement: { kind: 'nack', to: 'origin', delayMs: 300, cause: 'recalled' },
     });
     await broker.settle({ tokens: [d[3]!], settlement: { kind: 'move', channel: on('other') } });
     world = await replay(world);

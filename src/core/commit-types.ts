@@ -4,23 +4,25 @@ import type { GroupLock } from './lock-types.js';
 import type { OutgoingMessage } from './message.js';
 import type { DispatchMode, LeaseToken, Receiver, SendResult, SettleReport } from './queue-types.js';
 import type { Numbered } from './call-types.js';
+import type { LeaseEnd } from './lease-ends.js';
 
 /** The `delayedTo` of a parked message, and of its deliveries: the last millisecond of the year 9999. */
 export const PARKED = 253_402_300_799_999;
 
-/** What happens to one delivery in a commit. */
-export interface CommittedSettlement {
+/**
+ * What happens to one delivery in a commit. `nack` returns the message to its place. `park` keeps it in its queue, where only
+ * `Broker.receiveParked` gets it. At the delivery limit both dead-letter it, as `reject` always does. A parked message does not hold up its
+ * group, and is not swept when it expires. It is parked again when a later lease ends or gets a `nack`.
+ */
+export type CommittedOutcome =
+  | { readonly outcome: 'ack' | 'reject' | 'park' }
+  | ({ readonly outcome: 'nack'; readonly delayMs?: number | undefined } & LeaseEnd);
+
+export type CommittedSettlement = CommittedDelivery & CommittedOutcome;
+
+interface CommittedDelivery {
   /** Its `channel` may be the queue in place of the message group. */
   readonly token: LeaseToken;
-  /**
-   * `nack` returns the message to its place. `park` keeps it in its queue, where only `Broker.receiveParked` gets it. At the delivery
-   * limit both dead-letter it, as `reject` always does. A parked message does not hold up its group, and is not swept when it
-   * expires. It is parked again when a later lease ends or gets a `nack`.
-   */
-  readonly outcome: 'ack' | 'nack' | 'reject' | 'park';
-  /** For `nack`, as in a `Settlement`. */
-  readonly delayMs?: number | undefined;
-  readonly uncounted?: boolean | undefined;
   /** New content, which takes the old one's place first. The message keeps its sequence, times and number of deliveries. */
   readonly replacement?: Replacement | undefined;
   readonly report?: SettleReport | undefined;

@@ -45,6 +45,7 @@ export type ErrorCode =
   | 'queue-deleted'
   | 'queue-full'
   | 'storage-quota'
+  | 'stream-aborted'
   | 'unexpected'
   | 'version-conflict';
 

@@ -70,7 +70,7 @@ describe('a broker that may no longer be the leader', () => {
     for (const refused of [
       broker.settle({ tokens, settlement: ACK }),
       broker.settle({ tokens, settlement: ACK, durable: true }),
-      broker.settle({ tokens, settlement: { kind: 'nack', to: 'origin' } }),
+      broker.settle({ tokens, settlement: { kind: 'nack', cause: 'failed', to: 'origin' } }),
       receive(),
       receive(1000),
       send('c'),
@@ -98,7 +98,7 @@ describe('a broker that may no longer be the leader', () => {
     const settle = (token: Delivery | undefined, settlement: Settlement): Promise<unknown> =>
       expect(broker.settle({ tokens: [token!], settlement })).rejects.toMatchObject(unavailable);
     await settle(held[0], ACK);
-    await settle(held[1], { kind: 'nack', to: 'origin' });
+    await settle(held[1], { kind: 'nack', cause: 'failed', to: 'origin' });
     clock.advance(1000);
     expect(broker.queueStats(channel)).toMatchObject({ ready: 0, inFlight: 2 });
     leadership.held = true;

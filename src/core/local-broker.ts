@@ -57,7 +57,7 @@ import type { Inspection, InspectRequest } from './waiting-types.js';
 import { inspectGroups } from './queue/inspect/groups.js';
 import { inspect } from './queue/inspect/inspector.js';
 import type { NodeLeases } from './reclaim-types.js';
-import { asInterrupted } from './queue-types.js';
+import { whileStopping } from './lease-ends.js';
 
 /**
  * The broker of one partition that this process leads. Every method that changes something, or whose answer a client acts on, first
@@ -139,8 +139,10 @@ export class LocalBroker implements OpenBroker {
   settle(request: SettleRequest): Promise<SettleResult> {
     if (!this.#core.leadership.held) return this.#queues.refuseToSettle(request);
     if (this.#outboxPort !== undefined) return this.#outboxPort.settle(request);
-    const isHandingOver = this.#queues.admission.stopping && this.#core.leadership !== UNCONTESTED;
-    return this.#queues.settle(isHandingOver ? asInterrupted(request) : request);
+    const { settlement } = request;
+    if (settlement.kind !== 'nack' || !this.#queues.admission.stopping) return this.#queues.settle(request);
+    const broker = this.#core.leadership === UNCONTESTED ? 'single node' : 'cluster';
+    return this.#queues.settle({ ...request, settlement: whileStopping(settlement, broker) });
   }
 
   commit(commit: Commit): Promise<CommitResult> {

@@ -45,7 +45,7 @@ describe.each<[string, (broker: Broker) => unknown]>([
   ['delayed', (broker) => broker.send([{ channel, body, policy: { delayMs: 1000 } }])],
   ['in a group', (broker) => broker.send([{ channel: channelName('q.g.1'), body }])],
   ['leased', leased()],
-  ['awaiting a retry', leased({ kind: 'nack', to: 'origin', delayMs: 1000 })],
+  ['awaiting a retry', leased({ kind: 'nack', cause: 'failed', to: 'origin', delayMs: 1000 })],
   ['a held dead letter', leased({ kind: 'reject' })],
 ])('a message that is %s', (_, put) => {
   const settings = {

@@ -5,6 +5,7 @@ import type { GroupLock } from './lock-types.js';
 import type { GroupKeySettings, OutgoingMessage, StoredMessage } from './message.js';
 import type { ConsumerConnection } from './waiting-types.js';
 import type { Numbered } from './call-types.js';
+import type { Nack } from './lease-ends.js';
 
 /** Why a message was dead-lettered. */
 export type DeadLetterReason = 'max-receives' | 'expired' | 'rejected' | 'overflow';
@@ -96,7 +97,7 @@ export interface QueueSettings {
    * that its sender has named, and otherwise `tail`.
    */
   readonly dueTo?: 'tail' | 'origin' | undefined;
-  /** Absent: no backoff. It does not apply to a nack that is uncounted or has its own delay. */
+  /** Absent: no backoff. It applies only to a delivery that counts, and not to a nack with its own delay. */
   readonly backoff: BackoffSettings | undefined;
   /** How long a repeated `dedupId` returns the first result; 0 = ids are ignored. */
   readonly dedupWindowMs: number;
@@ -389,31 +390,13 @@ export interface Consumer {
 /** What to do with a set of deliveries. */
 export type Settlement =
   | { readonly kind: 'ack' }
-  /** Requeue at the old position, or at the tail with a new sequence. Dead-letters at the delivery limit. */
-  | {
-      readonly kind: 'nack';
-      readonly to: 'origin' | 'tail';
-      readonly delayMs?: number;
-      readonly uncounted?: boolean;
-      /** With `uncounted`: a client may have seen the message, so its next delivery is marked as `redelivered`. */
-      readonly wasInterrupted?: boolean;
-    }
+  | Nack
   /** Dead-letter with reason `rejected`, or drop if the queue has no target for that reason. */
   | { readonly kind: 'reject' }
   /** The lease ends `leaseMs` from now. */
   | { readonly kind: 'extend'; readonly leaseMs: number }
   /** Move to another queue atomically. The receive count starts again. */
   | { readonly kind: 'move'; readonly channel: ChannelName };
-
-/** Requeues messages whose holder was lost in a failure of the cluster. That never counts towards a delivery limit. */
-export const INTERRUPTED = { kind: 'nack', to: 'origin', uncounted: true, wasInterrupted: true } as const;
-
-/** A node of a cluster that stops closes its connections, and what their clients held must not count as delivered either. */
-export function asInterrupted(request: SettleRequest): SettleRequest {
-  const { settlement } = request;
-  if (settlement.kind !== 'nack' || settlement.uncounted === true) return request;
-  return { ...request, settlement: { ...INTERRUPTED, ...settlement, uncounted: true } };
-}
 
 /** What a settlement means, where that is more than its kind says. It goes into the settlement's message events. */
 export type SettleReport = SettleDetails & (Removal | { readonly event?: undefined });

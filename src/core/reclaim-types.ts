@@ -2,6 +2,7 @@ import type { ChannelName } from './channel-name.js';
 import type { AcquiredLock } from './lock-types.js';
 import type { LeaseToken } from './queue-types.js';
 import type { NamedConsumer } from './waiting-types.js';
+import type { PlainCause } from './lease-ends.js';
 
 export type ReclaimedLock = AcquiredLock & NamedConsumer;
 
@@ -19,6 +20,8 @@ export interface EarlyEntry {
 /** The node that a delivery went to. The cluster adds what else it needs to know. */
 export interface LeaseHolder {
   readonly node: string;
+  /** Why a lease ends at its deadline: `expired` only if its client has had the message. A promise must not reject. */
+  causeOfExpiry(): PlainCause | Promise<PlainCause>;
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { Numbered } from './call-types.js';
 import type { ChannelName } from './channel-name.js';
 import type { ConsumerConnection } from './waiting-types.js';
+import type { LeaseEnd } from './lease-ends.js';
 
 /**
  * A window lets several consumers share a batch log as a queue. It has a state for each offset from the first unfinished record to the
@@ -29,6 +30,10 @@ export interface WindowLease {
   readonly endsAt: number;
   /** An earlier leader gave it, so its expiry is not counted as a delivery. */
   readonly isInherited?: true;
+  /** See `WindowLeaseRequest.fetch`. 0.7.0 does not store it. */
+  readonly fetch?: number | undefined;
+  /** It has a record's last delivery, and the holder's node has yet to confirm that the holder has got it. */
+  readonly isUnconfirmed?: true | undefined;
 }
 
 export type GiveUpCause = 'rejected' | 'delivery-limit';
@@ -53,6 +58,11 @@ export interface WindowRules {
 }
 
 export interface WindowLeaseRequest extends WindowName, Numbered, Pick<WindowLease, 'holder' | 'node'> {
+  /**
+   * A number that rises with each fetch on the holder's node. It names the lease in a `WindowRelease`. The caller confirms in that way
+   * that the holder has got a record's last delivery. Until then, an expiry does not use that delivery up.
+   */
+  readonly fetch: number;
   readonly maxRecords: number;
   /** Otherwise `maxRecords` is exceeded to finish a batch or a cohort. */
   readonly isExact: boolean;
@@ -63,7 +73,7 @@ export interface WindowLeaseRequest extends WindowName, Numbered, Pick<WindowLea
   readonly connection?: ConsumerConnection | undefined;
 }
 
-/** `skip` is for an offset without a record. `interrupt` is a release that is not counted as a delivery. */
+/** `skip` is for an offset without a record. `release` and `interrupt` end a lease with the causes `returned` and `interrupted`. */
 export type WindowOutcome = 'accept' | 'skip' | 'release' | 'reject' | 'renew' | 'interrupt';
 
 export interface WindowSettlement extends OffsetRange {
@@ -71,9 +81,17 @@ export interface WindowSettlement extends OffsetRange {
   readonly outcomes: readonly WindowOutcome[];
 }
 
+/** What has become of the leases that a holder has got through one node, whichever offsets they have. */
+export interface WindowRelease {
+  /** `arrived` confirms that the holder has got the fetch's records, and leaves its leases as they are. */
+  readonly fetches: readonly { readonly fetch: number; readonly end: LeaseEnd | 'arrived' }[];
+  /** The end of the other fetches up to that number. Undefined: their leases stay. */
+  readonly rest: { readonly upTo: number; readonly end: LeaseEnd } | undefined;
+}
+
 export interface WindowSettleRequest extends WindowName, Numbered, Pick<WindowLease, 'holder' | 'node'> {
-  /** In the order of their offsets, or one outcome for everything that the holder has leased through `node`. */
-  readonly settlements: readonly WindowSettlement[] | 'release' | 'interrupt';
+  /** A list is in the order of its offsets. */
+  readonly settlements: readonly WindowSettlement[] | WindowRelease;
 }
 
 export type WindowRefusal = 'no-window' | 'not-held' | 'never-delivered' | 'no-renewals';
@@ -102,7 +120,8 @@ export interface WindowDescription {
 
 /** What has happened to some offsets, for traces. */
 export interface WindowEvent extends DeliveredRange {
-  readonly kind: WindowOutcome | 'deliver' | 'expire' | 'abandon' | 'dead-letter';
+  /** `interrupt` stands for every end of a lease that does not count as a delivery. */
+  readonly kind: WindowOutcome | 'deliver' | 'expire' | 'abandon' | 'unconfirmed' | 'dead-letter';
   readonly holder?: string | undefined;
   readonly connection?: ConsumerConnection | undefined;
   /** Present if the records have left the window for this cause. */

@@ -18,7 +18,14 @@ export async function everything(f: Fixture, channel: ChannelName = queue): Prom
 export function commitsContract(f: Fixture): void {
   const settle = (token: Delivery | undefined, outcome: CommittedSettlement['outcome'], body?: string) =>
     f.broker.commit({
-      settlements: [{ token: token!, outcome, replacement: body === undefined ? undefined : message(body) }],
+      settlements: [
+        {
+          token: token!,
+          outcome,
+          cause: 'failed',
+          replacement: body === undefined ? undefined : message(body),
+        },
+      ],
     });
   const unpark = (...sequences: number[]): Promise<readonly Delivery[]> =>
     f.broker.receiveParked({ channel: queue, sequences, dispatchMode: LEASE });
@@ -126,7 +133,10 @@ export function commitsContract(f: Fixture): void {
       expect(taken.map(text)).toEqual(['2', 'one']);
       expect(taken[0]).toMatchObject({ receiveCount: 2, delayedTo: PARKED });
       await expect(unpark(1)).rejects.toMatchObject({ kind: 'not-found' });
-      await f.broker.settle({ tokens: [taken[0]!], settlement: { kind: 'nack', to: 'tail', delayMs: 5 } });
+      await f.broker.settle({
+        tokens: [taken[0]!],
+        settlement: { kind: 'nack', cause: 'failed', to: 'tail', delayMs: 5 },
+      });
       f.harness.clock.advance(1100);
       expect(await everything(f)).toEqual(['parked delayed one', 'parked delayed 2', 'ready 3']);
       await f.broker.settle({ tokens: await unpark(1), settlement: { kind: 'ack' } });

@@ -54,7 +54,7 @@ export function limitsContract(f: Fixture): void {
       await f.send('1', '2');
       const [one] = await f.receive({ max: 1 });
       await f.send('3');
-      const nack = { kind: 'nack', to: 'origin' } as const;
+      const nack = { kind: 'nack', cause: 'failed', to: 'origin' } as const;
       await f.broker.settle({ tokens: [one!], settlement: nack });
       expect(f.broker.queueStats(queue)).toMatchObject({ ready: 2, inFlight: 0 });
       expect(await f.ready()).toEqual(['2', '3']);
@@ -84,7 +84,7 @@ export function limitsContract(f: Fixture): void {
       const [early, late, delayed] = await f.receive({ max: 3 });
       f.harness.clock.advance(6000);
       await f.send('5');
-      const toTail = { kind: 'nack', to: 'tail' } as const;
+      const toTail = { kind: 'nack', cause: 'failed', to: 'tail' } as const;
       await f.broker.settle({ tokens: [early!], settlement: toTail });
       await f.broker.settle({ tokens: [delayed!], settlement: { ...toTail, delayMs: 5000 } });
       const counts = (): unknown => f.broker.queueStats(queue);
@@ -92,7 +92,7 @@ export function limitsContract(f: Fixture): void {
       f.harness.clock.advance(4500);
       // '4' left from the front, '1' from behind '5'.
       expect(counts()).toMatchObject({ ready: 1, delayed: 1, inFlight: 1 });
-      await f.broker.settle({ tokens: [late!], settlement: { kind: 'nack', to: 'origin' } });
+      await f.broker.settle({ tokens: [late!], settlement: { kind: 'nack', cause: 'failed', to: 'origin' } });
       expect(counts()).toMatchObject({ ready: 1, delayed: 1, inFlight: 0, expired: 3 });
       f.harness.clock.advance(1000);
       expect(counts()).toMatchObject({ ready: 1, delayed: 0, inFlight: 0, expired: 4 });
@@ -116,7 +116,7 @@ export function limitsContract(f: Fixture): void {
       const tokens = await f.receive({ max: 2 });
       f.harness.clock.advance(3000);
       await f.send('4');
-      await f.broker.settle({ tokens, settlement: { kind: 'nack', to: 'tail' } });
+      await f.broker.settle({ tokens, settlement: { kind: 'nack', cause: 'failed', to: 'tail' } });
       const keep = (retentionMs: number): Promise<unknown> =>
         f.broker.change([{ do: 'update-queue', channel: queue, settings: { retentionMs } }]);
       await keep(60_000);

@@ -36,7 +36,10 @@ export function locksContract(f: Fixture): void {
         const [first] = await f.receive({ lock, max: 1 });
         expect(first?.leaseEndsAt).toBe(lock.endsAt);
         expect((await f.receive({ lock, max: 1 })).map(text)).toEqual(['a2']);
-        await f.broker.settle({ tokens: [first!], settlement: { kind: 'nack', to: 'tail' } });
+        await f.broker.settle({
+          tokens: [first!],
+          settlement: { kind: 'nack', cause: 'failed', to: 'tail' },
+        });
         expect(await counts(lock)).toEqual(['a1 2', 'a3 1']);
       },
     );

@@ -36,7 +36,7 @@ export function orderContract(f: Fixture): void {
     );
   const takeAll = async (): Promise<string> => (await f.receive({ max: 100 })).map(text).join(' ');
   const requeue = (tokens: readonly Delivery[], to: 'origin' | 'tail' = 'origin') =>
-    f.broker.settle({ tokens, settlement: { kind: 'nack', to }, durable: true });
+    f.broker.settle({ tokens, settlement: { kind: 'nack', cause: 'failed', to }, durable: true });
 
   describe('the order of deliveries', () => {
     const connection = { id: 'one', address: '' };

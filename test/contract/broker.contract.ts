@@ -117,11 +117,14 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         await f.create(queue);
         await f.send('1', '2', '3');
         const take = async (): Promise<Delivery> => (await f.receive({ max: 1 }))[0]!;
-        await f.broker.settle({ tokens: [await take()], settlement: { kind: 'nack', to: 'origin' } });
+        await f.broker.settle({
+          tokens: [await take()],
+          settlement: { kind: 'nack', cause: 'failed', to: 'origin' },
+        });
         expect(await f.ready()).toEqual(['1', '2', '3']);
         const first = await take();
         f.harness.clock.advance(100);
-        await f.broker.settle({ tokens: [first], settlement: { kind: 'nack', to: 'tail' } });
+        await f.broker.settle({ tokens: [first], settlement: { kind: 'nack', cause: 'failed', to: 'tail' } });
         expect(await f.ready()).toEqual(['2', '3', '1']);
         // At the tail, but its retention still counts from when it was sent.
         const peeked = await f.broker.peek(queue, 3);
@@ -129,13 +132,16 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         const uncounted = await take();
         await f.broker.settle({
           tokens: [uncounted],
-          settlement: { kind: 'nack', to: 'origin', uncounted: true },
+          settlement: { kind: 'nack', to: 'origin', cause: 'recalled' },
         });
         const again = await take();
         expect([text(again), again.receiveCount]).toEqual(['2', 1]);
         // The count is the same, but it is a different lease.
         expect(f.broker.holds(uncounted)).toBe(false);
-        await f.broker.settle({ tokens: [again], settlement: { kind: 'nack', to: 'origin', delayMs: 500 } });
+        await f.broker.settle({
+          tokens: [again],
+          settlement: { kind: 'nack', cause: 'failed', to: 'origin', delayMs: 500 },
+        });
         expect(f.broker.queueStats(queue)).toMatchObject({ ready: 2, delayed: 1, inFlight: 0 });
         f.harness.clock.advance(600);
         expect(await f.ready()).toEqual(['2', '3', '1']);
@@ -148,7 +154,10 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         await f.create(dead);
         await f.send('1', '2');
         const deliveries = await f.receive();
-        await f.broker.settle({ tokens: [deliveries[0]!], settlement: { kind: 'nack', to: 'tail' } });
+        await f.broker.settle({
+          tokens: [deliveries[0]!],
+          settlement: { kind: 'nack', cause: 'failed', to: 'tail' },
+        });
         await f.broker.settle({
           tokens: [deliveries[1]!],
           settlement: { kind: 'move', channel: dead },
@@ -274,7 +283,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         expect(first.map(text)).toEqual(['a1', 'a2', 'b1', 'c1']);
         expect(await f.receive()).toEqual([]);
         // One base message beside them: it goes to the tail, the ordered ones to their old places.
-        await f.broker.settle({ tokens: first, settlement: { kind: 'nack', to: 'tail' } });
+        await f.broker.settle({ tokens: first, settlement: { kind: 'nack', cause: 'failed', to: 'tail' } });
         expect((await f.receive({ channel: on('orders.g.a') })).map(text)).toEqual(['a1', 'a2', 'a3']);
         expect(f.broker.queueStats(queue)?.subChannels).toBe(3);
         await f.broker.purge(queue, { ready: true, delayed: true, inFlight: true });
@@ -286,7 +295,10 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         const channel = on('orders.g.a');
         await f.broker.send([message('1', { channel }), message('2', { channel })]);
         const [one] = await f.receive({ max: 1 });
-        await f.broker.settle({ tokens: [one!], settlement: { kind: 'nack', to: 'origin', delayMs: 500 } });
+        await f.broker.settle({
+          tokens: [one!],
+          settlement: { kind: 'nack', cause: 'failed', to: 'origin', delayMs: 500 },
+        });
         expect(await f.receive()).toEqual([]);
         f.harness.clock.advance(600);
         expect((await f.receive()).map(text)).toEqual(['1', '2']);

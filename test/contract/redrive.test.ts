@@ -11,7 +11,7 @@ import { MemoryCluster } from '../support/cluster/memory-cluster.js';
 
 const [source, dead] = [channelName('source'), channelName('dead')];
 const body = Buffer.from('m');
-const release = { kind: 'nack', to: 'tail' } as const;
+const release = { kind: 'nack', cause: 'failed', to: 'tail' } as const;
 const deadLetter = {
   target: { channel: dead },
   maxReceiveCount: 3,

@@ -1,6 +1,6 @@
 /* The cluster, and what happens to it while the calls are in flight. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Cluster } from '../rig/deployments/cluster.js';
+import { Cluster, type ClusterOptions } from '../rig/deployments/cluster.js';
 import type { BrokerNode } from '../rig/deployments/deployment.js';
 
 /** Well above the time for which a program is frozen. */
@@ -10,18 +10,22 @@ const WORK_MS = 400;
 
 /** Clients use the first node, which leads nothing. One of the other two leads the controller and the partition of all queues. */
 export class FailoverCluster extends Cluster {
-  constructor(servers: 1 | 3) {
+  constructor(servers: 1 | 3, options: ClusterOptions = {}) {
     const environment = {
       NATS_LEASE_MS: String(NODE_LEASE_MS),
       NATS_IN_ORDER: 'true',
       CONNECTORS_AMQP_SPREAD_VHOSTS: '*',
       // Kafka's clients then stay with their node.
       CONNECTORS_KAFKA_ADVERTISED_HOST: '',
+      ...options.environment,
     };
-    super({ partitions: 2, servers, environment });
+    super({ partitions: options.partitions ?? 2, servers, environment });
     const others = `--nats-url=${[...this.natsAddresses].reverse().join(',')}`;
     for (const node of this.nodes)
-      node.command = [...node.command, node === this.nodes[0] ? '--nats-gateway' : others];
+      node.command = [
+        ...node.command,
+        node === this.nodes[0] && options.partitions !== 1 ? '--nats-gateway' : others,
+      ];
   }
 
   /** Starts what is not running. The first leader starts alone, so that it takes both partitions. */

@@ -249,7 +249,7 @@ export class NodeProcess extends BaseProcess {
       call.do === 'ack'
         ? ({ kind: 'ack' } as const)
         : call.do === 'nack'
-          ? ({ kind: 'nack', to: 'origin' } as const)
+          ? ({ kind: 'nack', cause: 'failed', to: 'origin' } as const)
           : ({ kind: 'extend', leaseMs: 300 } as const);
     const { refused } = await broker.settle({ tokens, settlement, durable });
     const done = tokens.filter((_, i) => !refused.includes(i)).map(({ id }) => id);

@@ -8,7 +8,7 @@ import { controllerReportOf, type ControllerReport } from '../../cluster/partiti
 import type { Address } from '../../connectors/kit/connector.js';
 import { ForwardedSocket } from '../../transport/net/forwarded-socket.js';
 import { LEAVING } from '../../transport/net/tcp-listener.js';
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError, isOutage } from '../../core/errors.js';
 import type { Journal } from '../../core/ports/journal.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import {
@@ -31,6 +31,8 @@ import { peersOn } from './peers.js';
 import type { StandbyListeners } from './standby/listeners.js';
 import type { Admit } from './standby/options.js';
 import { waitToJoin } from './wait-to-join.js';
+import { noteInterrupted } from '../../transport/net/close-cause.js';
+import { holderOf } from '../../base/memory/holder.js';
 
 type MembershipParts = InstanceParts & {
   readonly serving: Serving;
@@ -183,13 +185,20 @@ export class Membership {
     const { admit } = this.#parts.serving;
     this.#ownConnectors.resolve(admit);
     this.#unserve = this.cluster.connections.serve(
-      (head, stream, leaving) =>
+      (head, stream, leaving, accepter) =>
         new Promise((resolve) => {
           const socket = new ForwardedSocket(stream, head);
-          // Connection resets are normal, and the close event that follows handles them.
-          socket.on('error', () => undefined);
+          socket.accepter = accepter;
+          // The accepting node aborts the stream when its client resets the connection. The close event that follows handles every error.
+          socket.on('error', (error) => {
+            if (isOutage(error) && BrokerError.from(error).errorCode !== 'stream-aborted')
+              noteInterrupted(holderOf(socket));
+          });
           socket.once('close', resolve);
-          leaving.addEventListener('abort', () => socket.emit(LEAVING));
+          leaving.addEventListener('abort', () => {
+            noteInterrupted(holderOf(socket));
+            socket.emit(LEAVING);
+          });
           admit(head.listener, socket.asSocket);
         }),
     );

@@ -43,7 +43,7 @@ import { Holdings } from './holdings.js';
 import { ClusterConsumers } from './cluster-consumers.js';
 import type { Coordinator } from '../contract.js';
 import type { AcquiredLock, AcquireRequest, GroupLocks } from '../../core/lock-types.js';
-import { asInterrupted } from '../../core/queue-types.js';
+import { whileStopping } from '../../core/lease-ends.js';
 import type { Log } from '../../base/log.js';
 
 /** The scopes of the calls that do not merely read a queue for a client. */
@@ -233,7 +233,11 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
   }
 
   settle(asked: queues.SettleRequest): Promise<queues.SettleResult> {
-    const request = this.isStopping ? asInterrupted(asked) : asked;
+    const { settlement } = asked;
+    const request =
+      this.isStopping && settlement.kind === 'nack'
+        ? { ...asked, settlement: whileStopping(settlement, 'cluster') }
+        : asked;
     // Its caller may be gone, and a lease without a deadline would never end.
     const waitMs = request.settlement.kind === 'extend' ? undefined : Infinity;
     const answer = this.#access.pass(() => settle(this.#dispatcher, this.holdings.withoutLost(request)), {

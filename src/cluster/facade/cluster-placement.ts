@@ -23,6 +23,8 @@ import { PartitionStores } from '../keyed/partition-stores.js';
 import type { DeletionHolds } from '../../core/ports/deletion-holds.js';
 import { clusterHolds, type ClusterHoldsParts } from './cluster-holds.js';
 import type { PartitionStore } from '../../core/ports/partition-state.js';
+import type { LeaseHolders } from '../lease-holders.js';
+import { UnwantedAnswers } from './unwanted-answers.js';
 
 const SERVICE = 'site';
 /** Pause before a leader that could not serve a routing target yet is asked again. */
@@ -35,6 +37,7 @@ export interface ClusterPlacementParts extends ClusterHoldsParts, Patience {
   readonly broker: ClusterBroker;
   readonly routes: Routes;
   readonly links: Links;
+  readonly holders: LeaseHolders;
   readonly bus: Bus;
   readonly clock: Clock;
   readonly ids: IdSource;
@@ -52,6 +55,7 @@ export class ClusterPlacement implements Placement {
   readonly #parts: ClusterPlacementParts;
   readonly #services = new Map<string, TargetHandlers>();
   readonly #watchers = new Set<() => void>();
+  readonly #unwanted: UnwantedAnswers;
   readonly #unserve: readonly (() => void)[];
 
   constructor(parts: ClusterPlacementParts) {
@@ -59,10 +63,12 @@ export class ClusterPlacement implements Placement {
     this.node = parts.coordinator.self.id;
     this.state = new PartitionStores({ ...parts, watch: (seen) => this.watch(seen) });
     this.holds = clusterHolds(this, parts);
+    this.#unwanted = new UnwantedAnswers(parts);
     this.#unserve = [
+      this.#unwanted.close,
       parts.access.catalog.registry.watch(MOVE_KIND, () => this.changed()),
-      parts.links.serve(SERVICE, (body, signal) => this.#answer(body, signal)),
-      parts.bus.serve(SERVICE, { stream: (_from, stream) => this.#accept(stream) }),
+      parts.links.serve(SERVICE, (body, signal, from) => this.#answer(body, signal, from)),
+      parts.bus.serve(SERVICE, { stream: (from, stream) => this.#accept(from, stream) }),
     ];
   }
 
@@ -132,8 +138,16 @@ export class ClusterPlacement implements Placement {
     return this.#forward(
       target,
       (leader) => {
-        const bytes = encode(service, this.#sent(target), typeof body === 'function' ? body() : body);
-        return this.#parts.links.call(leader, SERVICE, bytes, signal);
+        const send = (number?: number): Promise<Uint8Array> => {
+          const head = { service, target: this.#sent(target), number };
+          return this.#parts.links.call(
+            leader,
+            SERVICE,
+            encode(head, typeof body === 'function' ? body() : body),
+            signal,
+          );
+        };
+        return signal === undefined ? send() : this.#unwanted.call(leader, signal, send);
       },
       signal,
     );
@@ -144,7 +158,7 @@ export class ClusterPlacement implements Placement {
       let stream: NodeStream | undefined;
       try {
         stream = await this.#parts.bus.open(leader, SERVICE);
-        await stream.write(encode(service, this.#sent(target), new Uint8Array(0)));
+        await stream.write(encode({ service, target: this.#sent(target) }, new Uint8Array(0)));
         if ((await stream.read())?.[0] === ACCEPTED[0]) return Object.assign(stream, { leader: leader.id });
       } catch (error) {
         this.#parts.log.debug('Failed to open a stream to a routing target', { error: String(error) });
@@ -204,12 +218,12 @@ export class ClusterPlacement implements Placement {
     return access.current(signal)?.then(confirmed) ?? confirmed();
   }
 
-  async #answer(bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
-    const { service, target, body } = decode(bytes);
+  async #answer(bytes: Uint8Array, signal: AbortSignal, from: Member): Promise<Uint8Array> {
+    const { service, target, number, body } = decode(bytes);
     if (target === ON_CONTROLLER) await this.#parts.access.confirmed();
     const handlers = this.isHere(target) ? this.#services.get(service) : undefined;
     if (handlers?.call === undefined) throw new NotHere();
-    const answer = await handlers.call(body, signal);
+    const answer = await handlers.call(body, signal, this.#unwanted.holderOf(from, number));
     await this.#deliveriesStored(handlers, target);
     return answer;
   }
@@ -222,7 +236,7 @@ export class ClusterPlacement implements Placement {
     return partition?.confirm([]).catch(() => undefined);
   }
 
-  async #accept(stream: NodeStream): Promise<void> {
+  async #accept(from: Member, stream: NodeStream): Promise<void> {
     const head = await stream.read();
     if (head === undefined) return;
     const { service, target } = decode(head);
@@ -230,27 +244,37 @@ export class ClusterPlacement implements Placement {
     // The handler starts in the same tick as the check that the target is served here.
     await Promise.all([
       stream.write(handlers?.stream === undefined ? REFUSED : ACCEPTED),
-      handlers?.stream?.({
-        write: (chunk) =>
-          this.#deliveriesStored(handlers, target)?.then(() => stream.write(chunk)) ?? stream.write(chunk),
-        read: () => stream.read(),
-        end: () => stream.end(),
-        abort: () => stream.abort(),
-      }),
+      handlers?.stream?.(
+        {
+          write: (chunk) =>
+            this.#deliveriesStored(handlers, target)?.then(() => stream.write(chunk)) ?? stream.write(chunk),
+          read: () => stream.read(),
+          end: () => stream.end(),
+          abort: () => stream.abort(),
+        },
+        this.#parts.holders.of(from.id),
+      ),
     ]);
   }
 }
 
-function encode(service: string, target: RoutingTarget, body: Uint8Array): Uint8Array {
-  const head = JSON.stringify([service, target]);
+interface Head {
+  readonly service: string;
+  readonly target: RoutingTarget;
+  /** See `UnwantedAnswers`. */
+  readonly number?: number | undefined;
+}
+
+function encode({ service, target, number }: Head, body: Uint8Array): Uint8Array {
+  const head = JSON.stringify(number === undefined ? [service, target] : [service, target, number]);
   const w = new ByteWriter(head.length + 8 + body.length);
   w.text(head);
   w.bytes(body);
   return w.buffer.subarray(0, w.length);
 }
 
-function decode(bytes: Uint8Array): { service: string; target: RoutingTarget; body: Uint8Array } {
+function decode(bytes: Uint8Array): Head & { readonly body: Uint8Array } {
   const r = new ByteReader(bytes);
-  const [service, target] = JSON.parse(r.text()) as [string, RoutingTarget];
-  return { service, target, body: bytes.subarray(r.at) };
+  const [service, target, number] = JSON.parse(r.text()) as [string, RoutingTarget, number?];
+  return { service, target, number, body: bytes.subarray(r.at) };
 }

@@ -17,7 +17,7 @@ import { readValue } from '../remote/values.js';
 
 const EARLY = { early: true };
 const LEASE: DispatchMode = { kind: 'lease', leaseMs: 0 };
-const REQUEUE: Settlement = { kind: 'nack', to: 'origin' };
+const REQUEUE: Settlement = { kind: 'nack', cause: 'failed', to: 'origin' };
 
 /** The publisher and the consumer are on two gateways. The queue is empty, and its leader commits nothing more. */
 async function withWaitingConsumer(dispatchMode = LEASE) {

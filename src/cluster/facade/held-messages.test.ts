@@ -107,7 +107,8 @@ it.each([true, false])(
 it.each<[string, (world: World) => Promise<unknown>]>([
   [
     'a requeue',
-    async (w) => w.broker.settle({ tokens: await w.get(), settlement: { kind: 'nack', to: 'tail' } }),
+    async (w) =>
+      w.broker.settle({ tokens: await w.get(), settlement: { kind: 'nack', cause: 'failed', to: 'tail' } }),
   ],
   ['the end of its lease', (w) => w.get(1)],
 ])(
@@ -146,7 +147,7 @@ it("does not let a node that was given up requeue another node's delivery with t
   expect(others).toMatchObject([{ attempt: tokens[0].attempt }]);
   gateway.bus.isIsolated = false;
   await broker.peek(channel, 1);
-  await broker.settle({ tokens, settlement: { kind: 'nack', to: 'origin' } });
+  await broker.settle({ tokens, settlement: { kind: 'nack', cause: 'failed', to: 'origin' } });
   expect(await ready()).toEqual([]);
 });
 

@@ -142,7 +142,10 @@ describe('after a crash of the leader', () => {
     await has('acked', 'held', 'requeued');
     await consume(other, { credit: 1, dispatchMode: { kind: 'auto' } }).has('auto');
     await gateway.broker.settle({ tokens: [got[0]!], settlement: ACK });
-    await gateway.broker.settle({ tokens: [got[2]!], settlement: { kind: 'nack', to: 'origin' } });
+    await gateway.broker.settle({
+      tokens: [got[2]!],
+      settlement: { kind: 'nack', cause: 'failed', to: 'origin' },
+    });
     const again = await get(other, 1);
     await events['a crash']();
     expect(bodies(await get(other))).toEqual(['next']);
@@ -331,7 +334,7 @@ it("keeps a living node's leases in a window after a crash, and frees the dead n
     ...WINDOW,
     holder: 'ann',
     node: successor.node.placement.node,
-    settlements: 'release',
+    settlements: { fetches: [], rest: { upTo: Infinity, end: { cause: 'disconnected' } } },
   });
   await batches.wait({
     ...WINDOW,

@@ -95,7 +95,9 @@ export class NatsBusStream implements BusStream {
   }
 
   abort(): void {
-    this.fail(new BrokerError('unavailable', 'The stream between nodes was aborted'));
+    this.fail(
+      new BrokerError('unavailable', 'The stream between nodes was aborted', { errorCode: 'stream-aborted' }),
+    );
   }
 
   /** Takes one frame of a chunk, and copies its bytes. */

@@ -1,7 +1,14 @@
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { BrokerError } from '../../core/errors.js';
-import type { Bus, BusHandlers, BusStream, Coordinator, Member } from '../contract.js';
+import {
+  PING_SERVICE,
+  type Bus,
+  type BusHandlers,
+  type BusStream,
+  type Coordinator,
+  type Member,
+} from '../contract.js';
 import { BusCalls } from './bus-calls.js';
 import { BUS_LIMITS } from './bus-limits.js';
 import { BusStreams } from './bus-streams.js';
@@ -9,7 +16,6 @@ import { FrameSender } from './frame-sender.js';
 import { decodeFailure, decodeFrame, FrameKind } from './frames.js';
 import type { Subjects } from './subjects.js';
 
-const PING = 'bus.ping';
 const NOTHING = new Uint8Array(0);
 
 export interface NatsBusOptions {
@@ -58,9 +64,9 @@ class NatsBus implements Bus {
     const handlersOf = (service: string): BusHandlers | undefined => this.#services.get(service);
     this.#calls = new BusCalls(this.#sender, handlersOf, clock);
     this.#streams = new BusStreams(this.#sender, handlersOf, clock, (peer) =>
-      this.request({ id: peer }, PING, NOTHING, BUS_LIMITS.pingTimeoutMs),
+      this.request({ id: peer }, PING_SERVICE, NOTHING, BUS_LIMITS.pingTimeoutMs),
     );
-    this.serve(PING, { request: () => Promise.resolve(NOTHING) });
+    this.serve(PING_SERVICE, { request: () => Promise.resolve(NOTHING) });
     subjects.listen(`${this.#sender.subjectOf(id)}.>`, {
       message: (bytes) => this.#receive(bytes),
       unheard: (reply) => this.#onNoResponders(reply),

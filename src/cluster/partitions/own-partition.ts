@@ -38,7 +38,7 @@ import { callBatches, routedBatches } from './routed-batches.js';
 import { ownChannelsOf, routedLocks } from './routed-locks.js';
 import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
 import { TakeOver, type TakeOverParts } from './take-over.js';
-import { INTERRUPTED } from '../../core/queue-types.js';
+import { mayUseUpLimit, requeue } from '../../core/lease-ends.js';
 import type { LeaseHolder, NodeLeases } from '../../core/reclaim-types.js';
 import { once, recall, RESULTS, type ResultCodec } from './once.js';
 import type { CallNumber } from '../../core/call-types.js';
@@ -55,6 +55,11 @@ export interface OwnPartitionParts extends Pick<ReconcilerParts, 'generation'>, 
 }
 
 const EVERYTHING: Need = { kind: 'queue', of: [], all: true };
+
+/** The leader's own node, whose clients have had what it holds. */
+function ownHolder(node: string): LeaseHolder {
+  return { node, causeOfExpiry: () => 'expired' };
+}
 
 /** A partition that this node leads, as called by the node's own facade and by other nodes. */
 export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
@@ -193,7 +198,7 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
     return once(this, call, codec, () => this.#pass(need, inTurn));
   }
 
-  async reclaim(claim: Claim, holder: LeaseHolder = { node: claim.node }): Promise<ClaimAnswer> {
+  async reclaim(claim: Claim, holder: LeaseHolder = ownHolder(claim.node)): Promise<ClaimAnswer> {
     const { held, leased = [], settled, locks, entries = [] } = claim;
     if (this.#hasEnded) throw new NotHere();
     this.leases.restoreEntries(entries);
@@ -215,7 +220,7 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
   #settleAgain(request: queues.SettleRequest): Promise<unknown> {
     return this.settle(request).catch((caught: unknown) => {
       if (isOutage(caught)) throw caught;
-      return this.settle({ tokens: request.tokens, settlement: INTERRUPTED });
+      return this.settle({ tokens: request.tokens, settlement: requeue('interrupted') });
     });
   }
 
@@ -305,7 +310,9 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
     // The old settings may lack a dead-letter queue. So if it can wait no longer, its messages stay in their queue.
     const settle = (): Promise<queues.SettleResult> =>
       this.broker.settle(
-        this.#lacksSettings(request) ? { ...request, settlement: INTERRUPTED, report: undefined } : request,
+        this.#lacksSettings(request)
+          ? { ...request, settlement: requeue('interrupted'), report: undefined }
+          : request,
       );
     const needsOwnQueues = settlement.kind === 'reject' || this.#lacksSettings(request);
     const of = settlement.kind === 'move' ? [settlement] : needsOwnQueues ? tokens : [];
@@ -322,7 +329,7 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
     if (settlement.kind === 'reject' && !access.isCurrent) return true;
     if (this.#reconciler?.isDone !== false) return false;
     const mayDeadLetter =
-      settlement.kind === 'reject' || (settlement.kind === 'nack' && settlement.uncounted !== true);
+      settlement.kind === 'reject' || (settlement.kind === 'nack' && mayUseUpLimit(settlement));
     return (
       mayDeadLetter &&
       tokens.some(({ channel }) => !this.has('queue', access.catalog.baseOf(channel) ?? channel))

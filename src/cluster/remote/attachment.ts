@@ -11,9 +11,10 @@ import { readDeliveries, type Reading, type RemoteDelivery } from './answer-code
 import type { SessionListener } from './link.js';
 import type { Links } from './links.js';
 import { Ask, SessionWriter, PARTITION_SERVICE, Tell, UNANSWERED, type WriteBody } from './protocol.js';
-import { ACK, REQUEUE_UNCOUNTED, writeCallNumber, writeSettle } from './request-codec.js';
+import { ACK, writeCallNumber, writeSettle } from './request-codec.js';
 import { NamesIn, readError } from './values.js';
 import type { CallNumber } from '../../core/call-types.js';
+import { requeue } from '../../core/lease-ends.js';
 
 export type AnswerReader<T> = (r: ByteReader, reading: Reading) => T;
 
@@ -122,7 +123,7 @@ export class Attachment implements SessionListener, Reading {
 
   /** Requeues deliveries whose consumer is gone, without counting them as received. */
   requeue(tokens: readonly LeaseToken[]): void {
-    this.#settle(tokens, REQUEUE_UNCOUNTED);
+    this.#settle(tokens, requeue('unsent'));
   }
 
   #settle(tokens: readonly LeaseToken[], settlement: Settlement): void {

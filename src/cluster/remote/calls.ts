@@ -15,6 +15,14 @@ import { leaseMsOf, plainLock } from './request-codec.js';
 import type { AcquireRequest, GroupListRequest, GroupLock } from '../../core/lock-types.js';
 import type { Claim } from '../partitions/partition.js';
 import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.js';
+import {
+  windowRequestWithCauses,
+  windowRequestWithFlags,
+  withCause,
+  withFlags,
+  type FlaggedWindowRequest,
+} from '../../core/released-lease-ends.js';
+import type { WindowSettleRequest } from '../../core/window-types.js';
 
 /** The payload of `Ask.groupLocks`. */
 export type LockCall =
@@ -97,10 +105,17 @@ export const CALLS = {
   }),
   batches: row({
     kind: Ask.batches,
-    toPlain: (call: BatchCall): BatchCall =>
-      call[0] === 'read' ? [call[0], Object.assign({}, call[1], { allocate: undefined })] : call,
-    run: ({ partition: { batches } }, call, signalOf) =>
-      call[0] === 'wait' ? batches.wait({ ...call[1], signal: signalOf() }) : callBatches(batches, ...call),
+    toPlain(call: BatchCall): BatchCall {
+      if (call[0] === 'settle') return [call[0], windowRequestWithFlags(call[1] as WindowSettleRequest)];
+      return call[0] === 'read' ? [call[0], Object.assign({}, call[1], { allocate: undefined })] : call;
+    },
+    run({ partition: { batches } }, call, signalOf): Promise<unknown> {
+      if (call[0] === 'settle')
+        return batches.settle(windowRequestWithCauses(call[1] as FlaggedWindowRequest));
+      return call[0] === 'wait'
+        ? batches.wait({ ...call[1], signal: signalOf() })
+        : callBatches(batches, ...call);
+    },
   }),
   groupLocks: row({
     kind: Ask.groupLocks,
@@ -113,8 +128,11 @@ export const CALLS = {
   }),
   reclaim: row({
     kind: Ask.reclaim,
-    toPlain: (claim: Claim) => claim,
-    run: (leader, claim) => leader.reclaim(claim),
+    toPlain: (claim: Claim) => ({
+      ...claim,
+      settled: claim.settled.map((one) => ({ ...one, settlement: withFlags(one.settlement) })),
+    }),
+    run: (leader, claim) => leader.reclaim({ ...claim, settled: claim.settled.map(withCause) }),
   }),
   receiveParked: row({
     kind: Ask.receiveParked,

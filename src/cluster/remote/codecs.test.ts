@@ -9,6 +9,7 @@ import { readDeliveries, writeDeliveries } from './answer-codec.js';
 import { readMessages, writeMessages } from './outgoing-codec.js';
 import { readSendOptions, readSettle, writeSendOptions, writeSettle } from './request-codec.js';
 import { NamesIn, NamesOut, readOptionalNumber, readValue, writeNumber, writeValue } from './values.js';
+import { LEASE_END_CAUSES } from '../../core/lease-ends.js';
 
 function trip<T>(
   write: (w: ByteWriter, names: NamesOut) => void,
@@ -152,8 +153,10 @@ describe("the link's codecs decode what they encoded", () => {
     const settlement = fc.oneof(
       fc.constantFrom({ kind: 'ack' } as const, { kind: 'reject' } as const),
       fc
-        .record({ delayMs: number, uncounted: fc.boolean() }, some)
-        .map((how) => ({ kind: 'nack', to: 'tail', ...how }) as const),
+        .tuple(fc.constantFrom(...LEASE_END_CAUSES), fc.record({ delayMs: number }, some))
+        .map(
+          ([cause, how]) => ({ kind: 'nack', to: 'tail', cause, counting: 'only-failures', ...how }) as const,
+        ),
       number.map((leaseMs) => ({ kind: 'extend', leaseMs }) as const),
       channel.map((to) => ({ kind: 'move', channel: to }) as const),
     );

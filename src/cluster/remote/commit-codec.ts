@@ -4,27 +4,22 @@ import { readMessages, writeMessages } from './outgoing-codec.js';
 import { readProvenance, writeProvenance } from './provenance-codec.js';
 import { plainLock } from './request-codec.js';
 import { readValue, writeValue, type NamesIn, type NamesOut } from './values.js';
+import { commitWithCauses, flagsOf } from '../../core/released-lease-ends.js';
 
 /** A commit without its messages, which follow it: first the replacements, and then the sends. */
 interface PlainCommit extends Pick<Commit, 'cancellations' | 'states'> {
-  readonly settlements: readonly (Omit<CommittedSettlement, 'replacement'> & {
-    readonly isReplaced: boolean;
-  })[];
+  readonly settlements: readonly (CommittedSettlement & { readonly isReplaced: boolean })[];
 }
 
 export function writeCommit(w: ByteWriter, names: NamesOut, commit: Commit): void {
   const { settlements = [], sends = [] } = commit;
   const plain: PlainCommit = {
-    settlements: settlements.map(
-      ({ token: { channel, sequence, attempt }, outcome, report, delayMs, uncounted, replacement }) => ({
-        token: { channel, sequence, attempt },
-        outcome,
-        report,
-        delayMs,
-        uncounted,
-        isReplaced: replacement !== undefined,
-      }),
-    ),
+    settlements: settlements.map(({ token: { channel, sequence, attempt }, replacement, ...rest }) => ({
+      ...rest,
+      ...(rest.outcome === 'nack' && flagsOf(rest)),
+      token: { channel, sequence, attempt },
+      isReplaced: replacement !== undefined,
+    })),
     cancellations: commit.cancellations?.map(({ channel, sequence }) => ({ channel, sequence })),
     states: commit.states?.map(({ lock, bytes }) => ({ lock: plainLock(lock), bytes })),
   };
@@ -46,5 +41,5 @@ export function readCommit(r: ByteReader, names: NamesIn): Commit {
     ...settlement,
     replacement: isReplaced ? replacements.next().value : undefined,
   }));
-  return { ...plain, settlements, sends };
+  return commitWithCauses({ ...plain, settlements, sends });
 }

@@ -6,12 +6,13 @@ import { BrokerError } from '../../core/errors.js';
 import type { Bus, BusStream, Member } from '../contract.js';
 import { NotHere } from '../partitions/partition.js';
 import { LINK_LIMITS, type LinkLimits } from './limits.js';
-import { forCaller, Link, type Session, type SessionHandler, type SessionListener } from './link.js';
+import { forCaller, Link, type Session, type SessionListener } from './link.js';
 
 /** The name includes the version of this folder's wire format. Nodes with different versions cannot call each other. */
 const SERVICE = 'links.1';
 
-type CallHandler = (body: Uint8Array, signal: AbortSignal) => Promise<Uint8Array>;
+type Service = (session: Session, r: ByteReader, from: Member) => SessionListener;
+type CallHandler = (body: Uint8Array, signal: AbortSignal, from: Member) => Promise<Uint8Array>;
 
 /**
  * Carries calls between nodes. All calls from one node to another share one ordered stream, which is opened on first
@@ -22,7 +23,7 @@ export class Links {
   readonly #bus: Bus;
   readonly log: Log;
   readonly #limits: LinkLimits;
-  readonly #services = new Map<string, SessionHandler>();
+  readonly #services = new Map<string, Service>();
   readonly #outgoing = new Map<string, Link>();
   readonly #incoming = new Set<Link>();
   readonly #unserve: () => void;
@@ -69,10 +70,10 @@ export class Links {
    * signal is, or when the link is lost.
    */
   serve(service: string, handler: CallHandler): () => void {
-    return this.serveSessions(service, (session, r) => {
+    return this.serveSessions(service, (session, r, from) => {
       const caller = new AbortController();
       if (r.u8() === 1) caller.abort();
-      void this.#answer(session, r, { handler, signal: caller.signal });
+      void this.#answer(session, r, (body) => handler(body, caller.signal, from));
       return { message: () => caller.abort(), closed: () => caller.abort() };
     });
   }
@@ -87,7 +88,7 @@ export class Links {
   }
 
   /** Registers a service that accepts sessions. Returns a function that removes it and leaves open sessions running. */
-  serveSessions(service: string, handler: SessionHandler): () => void {
+  serveSessions(service: string, handler: Service): () => void {
     if (this.#services.has(service))
       throw new BrokerError('already-exists', `Service ${service} is already registered`);
     this.#services.set(service, handler);
@@ -118,10 +119,10 @@ export class Links {
   async #answer(
     session: Session,
     r: ByteReader,
-    { handler, signal }: { handler: CallHandler; signal: AbortSignal },
+    handle: (body: Uint8Array) => Promise<Uint8Array>,
   ): Promise<void> {
     try {
-      const answer = await handler(r.bytes(r.end - r.at), signal);
+      const answer = await handle(r.bytes(r.end - r.at));
       session.begin().bytes(answer);
       session.end();
       session.close();
@@ -157,7 +158,10 @@ export class Links {
     const link: Link = new Link({
       limits: this.#limits,
       log: this.log.child({ from: from.id }),
-      handlerOf: (service) => this.#services.get(service),
+      handlerOf: (name) => {
+        const service = this.#services.get(name);
+        return service && ((session, r) => service(session, r, from));
+      },
       gone: () => this.#incoming.delete(link),
     });
     this.#incoming.add(link);

@@ -67,7 +67,7 @@ const SCRIPTS: Record<string, Script> = {
   async 'durable acknowledgement in a group'(p, note) {
     await p.send([message('a', 'q.g.1' as ChannelName), message('b', 'q.g.1' as ChannelName)]);
     const tokens = await take(p, 2);
-    await p.settle({ tokens: tokens.slice(1), settlement: { kind: 'nack', to: 'origin' } });
+    await p.settle({ tokens: tokens.slice(1), settlement: { kind: 'nack', cause: 'failed', to: 'origin' } });
     const acked = p.settle({ tokens, settlement: { kind: 'ack' }, durable: true });
     expect(await acked).toEqual({ refused: [1], kept: [1] });
     await note(acked);
@@ -111,9 +111,11 @@ const SCRIPTS: Record<string, Script> = {
     const all = await take(p, 6);
     const one = (i: number): Delivery[] => all.slice(i, i + 1);
     await note(p.settle({ tokens: one(0), settlement: { kind: 'ack' }, durable: true }));
-    await note(p.settle({ tokens: all.slice(0, 2), settlement: { kind: 'nack', to: 'tail' } }));
+    await note(
+      p.settle({ tokens: all.slice(0, 2), settlement: { kind: 'nack', cause: 'failed', to: 'tail' } }),
+    );
     await note(p.settle({ tokens: one(1), settlement: { kind: 'ack' }, late: true }));
-    await note(p.settle({ tokens: one(2), settlement: { kind: 'nack', to: 'origin', uncounted: true } }));
+    await note(p.settle({ tokens: one(2), settlement: { kind: 'nack', to: 'origin', cause: 'recalled' } }));
     await note(p.settle({ tokens: one(3), settlement: { kind: 'reject' } }));
     await note(p.settle({ tokens: all.slice(3), settlement: { kind: 'extend', leaseMs: 5 } }));
     await note(p.settle({ tokens: one(5), settlement: { kind: 'move', channel: other }, durable: true }));

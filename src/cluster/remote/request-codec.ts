@@ -16,6 +16,7 @@ import type { NamesIn, NamesOut } from './values.js';
 import { readNumber, readOptionalNumber, readValue, writeNumber, writeValue } from './values.js';
 import type { ConsumerConnection } from '../../core/ports/observer.js';
 import type { CallNumber } from '../../core/call-types.js';
+import { withCause, withFlags, type FlaggedSettleRequest } from '../../core/released-lease-ends.js';
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
@@ -148,8 +149,6 @@ export function readReceive(r: ByteReader, names: NamesIn): Mutable<ReceiveReque
 }
 
 export const ACK: Settlement = { kind: 'ack' };
-/** The settlement for messages that never reached a consumer: requeue them in place, and do not count the delivery. */
-export const REQUEUE_UNCOUNTED: Settlement = { kind: 'nack', to: 'origin', uncounted: true };
 
 const DURABLE = 1;
 const LATE = 2;
@@ -158,18 +157,18 @@ const NO_ACK = 4;
 export function writeSettle(w: ByteWriter, names: NamesOut, request: SettleRequest): void {
   const isAck = request.settlement.kind === 'ack';
   w.u8((request.durable === true ? DURABLE : 0) | (request.late === true ? LATE : 0) | (isAck ? 0 : NO_ACK));
-  if (!isAck) writeValue(w, request.settlement);
+  if (!isAck) writeValue(w, withFlags(request.settlement));
   writeTokens(w, names, request.tokens);
   if (request.report !== undefined) writeValue(w, request.report);
 }
 
 export function readSettle(r: ByteReader, names: NamesIn): SettleRequest {
   const flags = r.u8();
-  return {
-    settlement: (flags & NO_ACK) === 0 ? ACK : (readValue(r) as Settlement),
+  return withCause({
+    settlement: (flags & NO_ACK) === 0 ? ACK : (readValue(r) as FlaggedSettleRequest['settlement']),
     tokens: readTokens(r, names),
     durable: (flags & DURABLE) !== 0,
     late: (flags & LATE) !== 0,
     report: r.done ? undefined : (readValue(r) as SettleReport),
-  };
+  });
 }

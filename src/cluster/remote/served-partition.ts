@@ -5,7 +5,7 @@ import { nextTurn } from '../../base/turn.js';
 import { NumberMap } from '../../base/number-map.js';
 import { BrokerError } from '../../core/errors.js';
 import type { SubscribeRequest } from '../../core/log-types.js';
-import { INTERRUPTED, type Delivery, type LeaseToken, type SendOutcome } from '../../core/queue-types.js';
+import type { Delivery, LeaseToken, SendOutcome } from '../../core/queue-types.js';
 import {
   CONSUMER_RETURN_MS,
   NotHere,
@@ -19,13 +19,7 @@ import { TrackedLocks } from '../partitions/tracked-locks.js';
 import { forCaller, type Session, type SessionListener } from './link.js';
 import { readMessages } from './outgoing-codec.js';
 import { Ask, isCall, SessionWriter, Tell, UNANSWERED } from './protocol.js';
-import {
-  readCallNumber,
-  readReceive,
-  readSendOptions,
-  readSettle,
-  REQUEUE_UNCOUNTED,
-} from './request-codec.js';
+import { readCallNumber, readReceive, readSendOptions, readSettle } from './request-codec.js';
 import { ServedConsumer, type ConsumerHost, type RemoteConsumeRequest } from './served-consumer.js';
 import { ServedSubscriptions } from './served-subscriptions.js';
 import { NamesIn, readNumber, readValue, writeError, writeValue, type NamesOut } from './values.js';
@@ -35,6 +29,8 @@ import type { RemoteCall } from './remote-call.js';
 import type { CallNumber } from '../../core/call-types.js';
 import type { LeaseHolder } from '../../core/reclaim-types.js';
 import type { Patience } from '../held-calls.js';
+import { requeue } from '../../core/lease-ends.js';
+import type { LeaseHolders } from '../lease-holders.js';
 
 type AnswerWriter<T> = (w: ByteWriter, value: T, names: NamesOut) => void;
 
@@ -59,6 +55,7 @@ interface Parts extends Patience {
   /** The partition's attachments. This one adds itself, and stays until its consumers have ended. */
   readonly attachments: Set<ServedPartition>;
   readonly isMember: (node: string) => boolean;
+  readonly holders: Pick<LeaseHolders, 'causeOfExpiry'>;
 }
 
 /**
@@ -137,7 +134,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   async reclaim(claim: Claim): Promise<ClaimAnswer | undefined> {
     if (this.#node !== undefined) return this.partition.confirm(claim.settled).then(() => undefined);
     this.#node = claim.node;
-    const holder: Holder = { node: claim.node, attachment: this };
+    const holder: Holder = { node: claim.node, attachment: this, causeOfExpiry: this.#causeOfExpiry };
     const claimed = this.partition.reclaim(claim, holder);
     for (const lock of claim.locks) this.locks.track(lock);
     const attachments = this.#earlierAttachments().filter((one) => !one.#isReplaced);
@@ -169,7 +166,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     if (tokens.length === 0) return;
     // Yield first, because the broker may still be dispatching in this tick.
     const settled = Promise.resolve().then(() =>
-      this.partition.settle({ tokens, settlement: REQUEUE_UNCOUNTED }),
+      this.partition.settle({ tokens, settlement: requeue('unsent') }),
     );
     this.#answer(UNANSWERED, settled, answers.writeSettled);
   }
@@ -303,6 +300,13 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     return wait.signal;
   }
 
+  /** A link is ordered and loses nothing. So if it is whole and its node answers, the node has got what was sent on it. */
+  readonly #causeOfExpiry: LeaseHolder['causeOfExpiry'] = () => {
+    if (this.#state !== 'serving') return 'interrupted';
+    // A node of 0.6.0 makes no claim, so its id is not known.
+    return this.#node === undefined ? 'expired' : this.#parts.holders.causeOfExpiry(this.#node);
+  };
+
   readonly writeReceived = (w: ByteWriter, deliveries: readonly Delivery[]): void => {
     // Deliver nothing if the caller has left. Do the same for leases without a deadline once the leadership has ended:
     // the next leader requeues those messages, so they would be delivered twice.
@@ -314,7 +318,12 @@ export class ServedPartition implements SessionListener, ConsumerHost {
 
   writeDeliveries(w: ByteWriter, deliveries: readonly Delivery[]): void {
     const batch = ++this.#parts.sent.batches;
-    const holder: Holder = { node: this.#node ?? '', attachment: this, batch };
+    const holder: Holder = {
+      node: this.#node ?? '',
+      attachment: this,
+      batch,
+      causeOfExpiry: this.#causeOfExpiry,
+    };
     this.partition.leases.assign(holder, deliveries);
     answers.writeDeliveries(w, deliveries, this.out.names);
     w.varint(batch);
@@ -389,7 +398,9 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     );
     // If it fails, the next leader requeues what nobody reclaims.
     if (tokens.length > 0)
-      this.#requeued = this.partition.settle({ tokens, settlement: INTERRUPTED }).catch(() => undefined);
+      this.#requeued = this.partition
+        .settle({ tokens, settlement: requeue('interrupted') })
+        .catch(() => undefined);
     void this.locks.releaseAll();
   }
 

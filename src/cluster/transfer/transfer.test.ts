@@ -57,8 +57,11 @@ async function machine(): Promise<StoppedJournals> {
     store.time.advance(50);
     const [acked, back, uncounted, moved] = (await take(broker, 'plain', 5)).map((one) => [one]);
     await broker.settle({ tokens: acked!, settlement: { kind: 'ack' } });
-    await broker.settle({ tokens: back!, settlement: { kind: 'nack', to: 'tail' } });
-    await broker.settle({ tokens: uncounted!, settlement: { kind: 'nack', to: 'origin', uncounted: true } });
+    await broker.settle({ tokens: back!, settlement: { kind: 'nack', cause: 'failed', to: 'tail' } });
+    await broker.settle({
+      tokens: uncounted!,
+      settlement: { kind: 'nack', to: 'origin', cause: 'recalled' },
+    });
     await broker.settle({ tokens: moved!, settlement: { kind: 'move', channel: on('moved') } });
     await send(broker, 'plain', 'urgent', { priority: 2, dedupId: 'once' });
     await send(broker, 'plain', 'later', { policy: { delayMs: HOUR_MS } });
@@ -72,7 +75,10 @@ async function machine(): Promise<StoppedJournals> {
       waitMs: 0,
       dispatchMode,
     });
-    await broker.settle({ tokens: [held!], settlement: { kind: 'nack', to: 'origin', delayMs: 9000 } });
+    await broker.settle({
+      tokens: [held!],
+      settlement: { kind: 'nack', cause: 'failed', to: 'origin', delayMs: 9000 },
+    });
     await broker.change([useStoreFeature(COMMITS)]);
     const lock = (await broker.groupLocks.acquire({ channel: on('fifo'), lockMs: HOUR_MS, waitMs: 0 }))!;
     const [parked] = await broker.receive({ channel: on('fifo'), lock, max: 1, waitMs: 0, dispatchMode });

@@ -8,6 +8,7 @@ import type { FaultRule, FaultRules } from './fault-rules.js';
 import type { FaultScope } from './fault-scope.js';
 import type { Clock } from '../../base/clock.js';
 import type { Consumers, Listener } from './consumers.js';
+import { requeue } from '../lease-ends.js';
 
 /** A client's call, as faults see it. */
 export interface FaultCall {
@@ -137,7 +138,7 @@ export class CallFaults {
     if (dispatchMode.leaseMs === 0 || request.lock !== undefined)
       await broker.settle({
         tokens: deliveries,
-        settlement: { kind: 'nack', to: 'origin', uncounted: true },
+        settlement: requeue('unsent'),
       });
     throw lost;
   }

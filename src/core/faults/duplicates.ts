@@ -1,6 +1,5 @@
 import { LinkedMap } from '../../base/linked-map.js';
 
-import type { DeadLetters } from '../queue/dead-letter/dead-letters.js';
 import type { Grant, GrantContent } from '../queue/fault-hooks.js';
 import { placeOf } from '../queue/reports/reporting.js';
 import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.js';
@@ -24,12 +23,10 @@ const UNTIL_SETTLED = { kind: 'lease', leaseMs: 0 } as const;
  */
 export class Duplicates {
   readonly #parts: MessageFaultParts;
-  readonly #deadLetters: DeadLetters;
   readonly #extra = new WeakMap<GroupedQueue, LinkedMap<string, FaultSubject>>();
 
-  constructor(parts: MessageFaultParts, deadLetters: DeadLetters) {
+  constructor(parts: MessageFaultParts) {
     this.#parts = parts;
-    this.#deadLetters = deadLetters;
   }
 
   dispatch(
@@ -40,7 +37,7 @@ export class Duplicates {
   ): Delivery[] {
     const reasons = this.#choose(groupedQueue, slots);
     if (reasons.size === 0) return grant(slots, content);
-    const { core, reports, returns } = this.#parts;
+    const { reports, returns } = this.#parts;
     const { request, bodies } = content;
     const extra = this.#extra.get(groupedQueue) ?? new LinkedMap<string, FaultSubject>();
     this.#extra.set(groupedQueue, extra);
@@ -62,11 +59,8 @@ export class Duplicates {
       return granted;
     });
     extra.trim(EXTRA_DELIVERIES_MAX);
-    for (const slot of reasons.keys()) {
-      // The extra delivery must not use up the last one that the message is allowed.
-      const uncounted = this.#deadLetters.overLimit(core.queues.queueOf(slot), slot);
-      returns.place(groupedQueue, [slot], { newSequence: 0, delayedTo: 0, uncounted });
-    }
+    // The extra delivery must not use up the last one that the message is allowed.
+    for (const slot of reasons.keys()) returns.putBack(groupedQueue, [slot], { cause: 'unconfirmed' });
     return deliveries;
   }
 

@@ -57,7 +57,7 @@ export class Faults {
     this.#scope = scope;
     this.#reports = reports;
     this.#enqueues = new EnqueueFaults(parts);
-    this.#duplicates = new Duplicates(parts, queues.deadLetters);
+    this.#duplicates = new Duplicates(parts);
     this.consumers = new Consumers(scope, realTime(core.clock), findSubscribers, this.outage);
     this.calls = new CallFaults({
       clock: core.clock,

@@ -70,7 +70,10 @@ describe('rewinding a queue', () => {
     await world.restart();
     const [one] = await world.receive();
     // A requeued message keeps its place ahead of its successors.
-    await world.broker.settle({ tokens: [one!], settlement: { kind: 'nack', to: 'origin' } });
+    await world.broker.settle({
+      tokens: [one!],
+      settlement: { kind: 'nack', cause: 'failed', to: 'origin' },
+    });
     expect(await world.drain()).toEqual(['1a', '2a', '3a']);
     // What was acknowledged under its new number is gone after the next start, too.
     await world.restart();
@@ -214,7 +217,8 @@ describe('rewinding a queue', () => {
                 if (bodies.push(body) > 0 && !body.endsWith('-')) held.add(bodies.length);
             } else if (s.do === 'ack' || s.do === 'nack') {
               const taken = await world.receive(s.max);
-              const settlement = s.do === 'ack' ? { kind: s.do } : ({ kind: s.do, to: 'origin' } as const);
+              const settlement =
+                s.do === 'ack' ? { kind: s.do } : ({ kind: s.do, to: 'origin', cause: 'failed' } as const);
               await world.broker.settle({ tokens: taken, settlement });
               for (const { message } of s.do === 'ack' ? taken : [])
                 held.delete(parseInt(Buffer.from(message.body).toString(), 10));

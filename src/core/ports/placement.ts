@@ -2,6 +2,7 @@ import type { ChannelName } from '../channel-name.js';
 import type { DeletionHolds } from './deletion-holds.js';
 import type { PartitionRecords, PartitionStore } from './partition-state.js';
 import { CONTROLLER } from './peer-partitions.js';
+import type { LeaseHolder } from '../reclaim-types.js';
 
 /** The routing target of the controller partition. Nodes send this value to each other, so it cannot change. */
 export const ON_CONTROLLER = 'home';
@@ -37,14 +38,14 @@ export interface NodeStream {
   abort(): void;
 }
 
-/** Serves requests from the same connector on other nodes, while this node serves their routing target. */
+/** Serves requests from the same connector on other nodes, while this node serves their routing target. `caller` is for `noteForwarded`. */
 export interface TargetHandlers {
   /** The calling node cannot reclaim what these answers deliver, so those about a queue wait until its deliveries are stored. */
   readonly deliversMessages?: true;
   /** `signal` fires when the caller cancels or is gone. A BrokerError reaches it with its kind and text. */
-  call?(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
+  call?(body: Uint8Array, signal: AbortSignal, caller: LeaseHolder): Promise<Uint8Array>;
   /** Resolves when the handler has finished with the stream. */
-  stream?(stream: NodeStream): Promise<void>;
+  stream?(stream: NodeStream, caller: LeaseHolder): Promise<void>;
 }
 
 /**

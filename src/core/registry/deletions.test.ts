@@ -16,7 +16,7 @@ const TRANSFER = { positions: [], reports: [] };
 
 const copyFor = (channel: ChannelName) => [{ channel, body: Buffer.from('m') }];
 const requeue = (broker: OpenBroker, held: Delivery) =>
-  broker.settle({ tokens: [held], settlement: { kind: 'nack', to: 'origin' } });
+  broker.settle({ tokens: [held], settlement: { kind: 'nack', cause: 'failed', to: 'origin' } });
 
 interface Way {
   readonly toLog?: true;

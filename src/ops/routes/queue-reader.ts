@@ -1,8 +1,8 @@
 import type { Delivery, ReceiveRequest, SendOutcome, Ack } from '../../core/queue-types.js';
-import { requeue } from '../../connectors/kit/delivery/outcome.js';
 import { BATCH, type Result, type RouteBatch, type RouteSource, type Store } from './endpoints.js';
 import { readTaken, type Reading } from './message.js';
 import { estimateBatch, measureBatch, type Reservation } from './batch-memory.js';
+import { requeue } from '../../core/lease-ends.js';
 
 /** The wait of one receive. It is in message time, so a short one would make a long jump of the test clock slow. */
 const WAIT_MS = 24 * 3_600_000;
@@ -110,7 +110,7 @@ export class QueueReader implements RouteSource {
   async #release(): Promise<void> {
     this.#reservation?.release();
     if (this.#held.length === 0) return;
-    await this.#reading.parts.broker.settle({ tokens: this.#held, settlement: requeue(false) });
+    await this.#reading.parts.broker.settle({ tokens: this.#held, settlement: requeue('recalled') });
     this.#held = [];
   }
 }

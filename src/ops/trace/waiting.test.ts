@@ -135,7 +135,7 @@ describe('why a message waits', () => {
     await q.broker.send([message('q', '', { id: 'late', policy: { delayMs: 60_000 } })]);
     await q.broker.settle({
       tokens: await q.receive(),
-      settlement: { kind: 'nack', to: 'origin', delayMs: 5000 },
+      settlement: { kind: 'nack', cause: 'failed', to: 'origin', delayMs: 5000 },
     });
     const now = q.p.clock.now();
     expect(await q.why('late')).toMatchObject({ code: 'delayed', until: now + 60_000, isStuck: false });
@@ -273,7 +273,10 @@ describe('a waiting message counts as stuck', () => {
     q.p.clock.advance(600_000);
     const tokens = await q.receive();
     expect(await q.why('second')).toMatchObject({ code: 'group-blocked', isStuck: false });
-    await q.broker.settle({ tokens, settlement: { kind: 'nack', to: 'origin', delayMs: 0 } });
+    await q.broker.settle({
+      tokens,
+      settlement: { kind: 'nack', cause: 'failed', to: 'origin', delayMs: 0 },
+    });
     await q.receive();
     await q.send('q.g.a', 'new');
     expect(await q.why('second')).toMatchObject({ blockingMessageId: 'first', isStuck: true });

@@ -3,6 +3,8 @@ import { holderOf, linkHolder } from '../../base/memory/holder.js';
 import type { ConsumerConnection } from '../../core/ports/observer.js';
 import { connectionId, peerAddress } from './client-connection.js';
 import { UNKNOWN_HOST, type Origin } from '../../core/access/resource.js';
+import { noteForwarded } from '../../core/ports/forwarding-nodes.js';
+import { ForwardedSocket } from './forwarded-socket.js';
 
 /** A client's name for its connection or its library is cut to this length. */
 const TEXT_LENGTH_MAX = 200;
@@ -49,6 +51,8 @@ export function connectionOf(socket: Socket, textsOf: () => ClientTexts): Consum
     textsOf(),
   );
   linkHolder(accepted.connection, holderOf(socket));
+  if (socket instanceof ForwardedSocket && socket.accepter !== undefined)
+    noteForwarded(accepted.connection, socket.accepter);
   // Traces keep a description long after its socket has closed.
   described.set(accepted.connection, new WeakRef(socket));
   return accepted.connection;

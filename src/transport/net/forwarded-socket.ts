@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
+import type { LeaseHolder } from '../../core/reclaim-types.js';
 
 /** Carries the bytes of one connection between two nodes, in order. */
 export interface Carrier {
@@ -41,6 +42,8 @@ export class ForwardedSocket extends Duplex {
   readonly secure: boolean;
   readonly certificateName: string | undefined;
   readonly serverName: string | undefined;
+  /** On the node that serves the connection: the node that accepted it. */
+  accepter: LeaseHolder | undefined;
   bytesRead = 0;
   bytesWritten = 0;
   readonly #carrier: Carrier;

@@ -163,7 +163,10 @@ describe('a delayed exchange', () => {
     await expect.poll(() => held('exchanges:delays')).toBe(1);
     const send = broker.send.bind(broker);
     const sends = vi.spyOn(broker, 'send').mockImplementationOnce(async (messages, given) => {
-      await broker.settle({ tokens: given?.acks ?? [], settlement: { kind: 'nack', to: 'origin' } });
+      await broker.settle({
+        tokens: given?.acks ?? [],
+        settlement: { kind: 'nack', to: 'origin', cause: 'failed' },
+      });
       return send(messages, given);
     });
     clock.advance(1_010);

@@ -57,7 +57,7 @@ describe('the tag amqp.message-id', () => {
     const tokens = await receive('q');
     const minted = tagsOf(tokens);
     expect(minted).toEqual([expect.stringMatching(UUID)]);
-    await server.broker.settle({ tokens, settlement: { kind: 'nack', to: 'origin' } });
+    await server.broker.settle({ tokens, settlement: { kind: 'nack', to: 'origin', cause: 'failed' } });
     expect(tagsOf(await receive('q'))).toEqual(minted);
 
     await server.stop();
@@ -72,7 +72,7 @@ describe('the tag amqp.message-id', () => {
     await publish(undefined);
     const tokens = await receive('q');
     expect(tagsOf(tokens)).toEqual([expect.stringMatching(UUID)]);
-    await server.broker.settle({ tokens, settlement: { kind: 'nack', to: 'origin' } });
+    await server.broker.settle({ tokens, settlement: { kind: 'nack', to: 'origin', cause: 'failed' } });
     const raw = await RawAmqp.open(server.port);
     const answer = await raw.get('q');
     await raw.close();

@@ -1,3 +1,4 @@
+import { connect as connectAmqplib, type ConsumeMessage } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import type { RabbitMqVersion } from '../../../src/connectors/amqp/rabbitmq-versions.js';
@@ -33,7 +34,7 @@ async function connect(port: number) {
 async function start(rabbitmqVersion: RabbitMqVersion | undefined, options: AmqpServerOptions = {}) {
   const server = await startAmqpServer({
     ...options,
-    config: { ...(rabbitmqVersion && { rabbitmqVersion }) },
+    config: { ...(rabbitmqVersion && { rabbitmqVersion }), ...options.config },
   });
   const client = await connect(server.port);
   let stopped: Promise<void> | undefined;
@@ -233,6 +234,39 @@ it.each([
     const other = await connect(server.port);
     expect(await other.count('jobs')).toBe(wanted);
     await other.raw.close();
+  },
+);
+
+it.each([
+  ['4.2', 'overdue in-time'],
+  ['4.3', 'overdue'],
+] as const)(
+  "a consumer timeout of %s takes back the consumer's messages '%s'",
+  ONE_NODE,
+  async (version, wanted) => {
+    const clock = new ManualClock(NOW);
+    const { raw, server, declare } = await start(version, {
+      clock,
+      config: { serverVersion: `${version}.0` },
+    });
+    await declare('jobs', { ...QUORUM, 'x-consumer-timeout': 1000 });
+    const connection = await connectAmqplib(`amqp://127.0.0.1:${server.port}`);
+    const channel = await connection.createChannel();
+    const held: (ConsumeMessage | null)[] = [];
+    await channel.consume('jobs', (message) => held.push(message));
+    for (const [i, body] of ['overdue', 'in-time'].entries()) {
+      raw.publish('jobs', body);
+      await expect.poll(() => held).toHaveLength(i + 1);
+      await channel.checkQueue('jobs');
+      clock.advance(600);
+    }
+    await expect.poll(() => held.at(-1)).toBeNull();
+    channel.ackAll();
+    const again: string[] = [];
+    for (let message; (message = await channel.get('jobs', { noAck: true }));)
+      again.push(String(message.content));
+    expect(again.join(' ')).toBe(wanted);
+    await connection.close();
   },
 );
 

@@ -177,7 +177,11 @@ export class CommitRun {
         const one = picked(model.in('in-flight'), call.pick);
         if (one === undefined) return;
         model.settle(one, outcome);
-        const nack = { kind: 'nack', to: 'tail', uncounted: outcome === 'uncounted' } as const;
+        const nack = {
+          kind: 'nack',
+          to: 'tail',
+          cause: outcome === 'uncounted' ? 'recalled' : 'failed',
+        } as const;
         const settlement = outcome === 'ack' || outcome === 'reject' ? { kind: outcome } : nack;
         expect(await broker.settle({ tokens: [one.token!], settlement })).toEqual({ refused: [] });
         return;
@@ -231,6 +235,7 @@ export class CommitRun {
       return {
         token: one.token!,
         outcome,
+        cause: 'failed' as const,
         replacement: isReplaced ? { body: bytesOf(one.body) } : undefined,
       };
     });

@@ -22,8 +22,8 @@ const SETTLEMENTS: readonly Settlement[] = [
   { kind: 'ack' },
   { kind: 'ack' },
   { kind: 'reject' },
-  { kind: 'nack', to: 'origin' },
-  { kind: 'nack', to: 'origin', delayMs: 500 },
+  { kind: 'nack', cause: 'failed', to: 'origin' },
+  { kind: 'nack', cause: 'failed', to: 'origin', delayMs: 500 },
 ];
 
 class Run {

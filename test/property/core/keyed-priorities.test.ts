@@ -125,7 +125,11 @@ describe.each(Object.entries(PRIORITIES))('a queue with %s', (_, priorities) => 
       await run.send(MIXED);
       await run.set(GROUPS);
       await run.send([priority]);
-      await run.broker.settle({ tokens, settlement: { kind: 'nack', to: 'origin' }, durable: true });
+      await run.broker.settle({
+        tokens,
+        settlement: { kind: 'nack', cause: 'failed', to: 'origin' },
+        durable: true,
+      });
       await interrupt(run);
       expect(await run.drain()).toEqual(upTo(run.sent));
     });

@@ -28,6 +28,8 @@ export function outgoing(send: ModelSend & { transient: boolean }): OutgoingMess
 }
 
 export function settlementOf(how: SettleShape): Settlement {
+  if (how.kind === 'nack')
+    return { kind: 'nack', to: how.to, delayMs: how.delayMs, cause: how.uncounted ? 'recalled' : 'failed' };
   return how.kind === 'move' ? { kind: 'move', channel: 'dead' as ChannelName } : how;
 }
 

@@ -6,7 +6,7 @@ import { channelName } from '../../../src/core/channel-name.js';
 import type { Delivery, MessageSelector } from '../../../src/core/queue-types.js';
 
 const LEASE = { waitMs: 0, dispatchMode: { kind: 'lease', leaseMs: 0 } } as const;
-const RELEASE = { kind: 'nack', to: 'origin' } as const;
+const RELEASE = { kind: 'nack', cause: 'failed', to: 'origin' } as const;
 const hasColor =
   (color: number): MessageSelector =>
   ({ message }) =>

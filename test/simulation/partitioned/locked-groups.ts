@@ -130,7 +130,9 @@ export class LockedGroups {
       if (isFickle && random.chance(0.3)) {
         const outcome = random.chance(0.5) ? 'park' : 'nack';
         const next = { ...body, version: body.version + 1, isParked: body.isParked || outcome === 'park' };
-        const settlements = [{ token, outcome, replacement: { body: encoded(next) } }] as const;
+        const settlements = [
+          { token, outcome, cause: 'failed', replacement: { body: encoded(next) } },
+        ] as const;
         if (!(await this.#commit(`${outcome} of ${body.id}`, { settlements }))) return;
         this.#confirmed(next);
         if (outcome === 'nack') return;

@@ -164,7 +164,7 @@ export class Traffic {
     this.#ledger.ackAsked(keys);
     if (member.answers) await this.send(member, [WORK], { acks, together: true, needsValidAcks: true });
     while (member.isServing && !member.process.clock.ended) {
-      const back = { tokens: acks, settlement: { kind: 'nack', to: 'origin' } } as const;
+      const back = { tokens: acks, settlement: { kind: 'nack', cause: 'failed', to: 'origin' } } as const;
       if (await this.#calls.make(member, `requeue of ${keys.join()}`, (broker) => broker.settle(back)))
         return;
       await this.#calls.pause(100);
@@ -250,7 +250,9 @@ export class Traffic {
     if (channel !== DEAD && random.chance(0.3))
       return channel === WORK ? { kind: 'reject' } : { kind: 'move', channel: DEAD };
     if (random.chance(0.75)) return { kind: 'ack' };
-    return random.chance(0.6) ? { kind: 'nack', to: 'origin' } : { kind: 'extend', leaseMs: 300 };
+    return random.chance(0.6)
+      ? { kind: 'nack', cause: 'failed', to: 'origin' }
+      : { kind: 'extend', leaseMs: 300 };
   }
 
   #terms(): { channel: ChannelName; dispatchMode: { kind: 'lease'; leaseMs: number } } {

@@ -148,6 +148,7 @@ export async function attachedPair(limits: Partial<LinkLimits> = {}): Promise<At
     links: leader.links,
     partitionOf,
     isMember: () => true,
+    holders: { causeOfExpiry: async () => 'expired' },
     waitMs: 1000,
     log: leader.log,
   });

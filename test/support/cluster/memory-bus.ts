@@ -1,5 +1,11 @@
 import { deferred, type Deferred } from '../../../src/base/deferred.js';
-import type { Bus, BusHandlers, BusStream, Member } from '../../../src/cluster/contract.js';
+import {
+  PING_SERVICE,
+  type Bus,
+  type BusHandlers,
+  type BusStream,
+  type Member,
+} from '../../../src/cluster/contract.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import { missingService } from '../../../src/cluster/features.js';
 
@@ -90,7 +96,9 @@ export class MemoryStream implements BusStream {
 
 /** A bus between members that run in one process. */
 export class MemoryBus implements Bus {
-  readonly #services = new Map<string, BusHandlers>();
+  readonly #services = new Map<string, BusHandlers>([
+    [PING_SERVICE, { request: async () => new Uint8Array(0) }],
+  ]);
   /** When set, this member cannot open streams. */
   isIsolated = false;
   readonly #streams = new Set<MemoryStream>();

@@ -24,7 +24,7 @@ export async function setGroup(
   return errorName(responses[0]!.errorCode);
 }
 
-/** A member of the share group `workers` that reads partition 0 of a topic, one request at a time. */
+/** A member of a share group that reads partition 0 of a topic, one request at a time. */
 export class ShareMember {
   readonly wire: KafkaWireClient;
   readonly name: { readonly groupId: string; readonly memberId: string };
@@ -33,9 +33,9 @@ export class ShareMember {
   values: string[] = [];
   #sessionEpoch = 0;
 
-  constructor(wire: KafkaWireClient, memberId: string) {
+  constructor(wire: KafkaWireClient, memberId: string, groupId = 'workers') {
     this.wire = wire;
-    this.name = { groupId: 'workers', memberId };
+    this.name = { groupId, memberId };
   }
 
   async join(topic = 'orders'): Promise<this> {

@@ -131,7 +131,9 @@ class Requests {
       case 'BACK': {
         const tokens = this.#taken === undefined ? [] : [this.#taken];
         const settlement =
-          verb === 'DONE' ? ({ kind: 'ack' } as const) : ({ kind: 'nack', to: 'origin' } as const);
+          verb === 'DONE'
+            ? ({ kind: 'ack' } as const)
+            : ({ kind: 'nack', cause: 'failed', to: 'origin' } as const);
         const { refused } = await broker.settle({ tokens, settlement, durable: true });
         if (refused.length === tokens.length) throw new BrokerError('precondition', 'No word is on loan');
         return [];

@@ -1,5 +1,11 @@
 import { BrokerError } from '../../../src/core/errors.js';
-import type { Bus, BusHandlers, BusStream, Member } from '../../../src/cluster/contract.js';
+import {
+  PING_SERVICE,
+  type Bus,
+  type BusHandlers,
+  type BusStream,
+  type Member,
+} from '../../../src/cluster/contract.js';
 import type { Random } from '../harness/random.js';
 import type { ProcessClock, SimulatedTime } from './time.js';
 import { missingService } from '../../../src/cluster/features.js';
@@ -60,7 +66,9 @@ export class SimulatedBus implements Bus {
   readonly self: Member;
   readonly own: ProcessClock;
   readonly #network: SimulatedNetwork;
-  readonly #services = new Map<string, BusHandlers>();
+  readonly #services = new Map<string, BusHandlers>([
+    [PING_SERVICE, { request: async () => new Uint8Array(0) }],
+  ]);
 
   constructor(self: Member, own: ProcessClock, network: SimulatedNetwork) {
     this.self = self;

@@ -13,7 +13,8 @@ import type { HeldSettlement, Transaction } from './transaction.js';
 import { isOfDeletedQueue, isStreamDelivery, UnackedDeliveries, type Unacked } from './unacked.js';
 import { RABBITMQ_4_DEFAULTS } from '../rabbitmq-versions.js';
 import { AMQP_POINTS } from '../strict-points.js';
-import { requeuesAtTail, retryOf } from '../mapping/delayed-retry.js';
+import { countsOnlyFailures, isQuorumWithoutLimit, requeueOf } from '../mapping/requeues.js';
+import { causeOfClose } from '../../../transport/net/close-cause.js';
 import { countsOf, type MessageCounts } from '../model/message-counts.js';
 import type { BrokerError } from '../../../core/errors.js';
 import type { PublishLedger } from '../../../transport/publishes/publish-ledger.js';
@@ -159,11 +160,9 @@ export class Acknowledgements {
       host.remove(unacked, how, this.#channel.ledger);
       return;
     }
-    const { queue, receiveCount, consumer } = unacked;
-    const retry = retryOf(host.config, queue, how === 'requeue', receiveCount);
-    if (isAsked && requeuesAtTail(queue))
-      host.settle(unacked, { delayMs: 0, uncounted: how === 'return-uncounted', ...retry, to: 'tail' });
-    else host.settle(unacked, retry ?? how);
+    const { queue, consumer } = unacked;
+    const nack = requeueOf(host.config, unacked, how);
+    host.settle(unacked, isAsked && isQuorumWithoutLimit(queue) ? { ...nack, to: 'tail' } : nack);
     if (consumer !== undefined) host.requeuedBy(consumer);
   }
 
@@ -191,13 +190,13 @@ export class Acknowledgements {
   }
 
   /**
-   * Handles a delivery that was not acknowledged in time. If the client supports cancel
-   * notifications, the consumer is cancelled and its deliveries are requeued. Otherwise, and for
-   * basic.get, the channel is closed.
+   * Handles a delivery that was not acknowledged in time. If the client supports cancel notifications, the consumer is cancelled.
+   * Otherwise, and for basic.get, the channel is closed.
    */
   #onLate(tag: number, timeoutMs: number): void {
     const { host, number } = this.#channel;
-    const consumer = this.#unacked.find(tag)?.consumer;
+    const late = this.#unacked.find(tag) as Unacked;
+    const { consumer, queue } = late;
     if (timeoutMs === host.config.consumerTimeoutMs)
       host.logRefusal?.(
         'CONNECTORS_AMQP_CONSUMER_TIMEOUT_MS',
@@ -205,6 +204,7 @@ export class Acknowledgements {
       );
     if (consumer === undefined || !host.capabilities.consumerCancelNotify) {
       const text = `delivery acknowledgement on channel ${number} timed out. Timeout value used: ${timeoutMs} ms. This timeout value can be configured, see consumers doc guide to learn more`;
+      this.#takeBack(tag, late);
       this.#channel.fail(new ReplyError(406, text));
       return;
     }
@@ -213,14 +213,18 @@ export class Acknowledgements {
       const { tag: consumerTag } = consumer.options;
       host.writer.method(number, 'basic.cancel', { consumerTag, nowait: true });
     }
-    for (const [held, unacked] of this.#unacked.of(consumer)) {
-      this.#pass(unacked, 'requeue', false);
-      this.#settled(unacked);
-      // The tag stays valid, so that a late acknowledgement is accepted and has no effect.
-      this.#unacked.replace(held, { ...unacked, consumer: undefined, late: true });
-    }
+    // As in RabbitMQ 4.3, the consumer's other deliveries have their own time. An AMQP 1.0 link ends with its consumer, and keeps none.
+    if (countsOnlyFailures(host.config, queue) && !host.isAmqp10) this.#takeBack(tag, late);
+    else for (const [held, unacked] of this.#unacked.of(consumer)) this.#takeBack(held, unacked);
     host.flushSettlements();
     host.flushSoon();
+  }
+
+  #takeBack(tag: number, unacked: Unacked): void {
+    this.#pass(unacked, 'timed-out', false);
+    this.#settled(unacked);
+    // The tag stays valid, so that a late acknowledgement is accepted and has no effect.
+    this.#unacked.replace(tag, { ...unacked, consumer: undefined, late: true });
   }
 
   /** The unacknowledged messages are gone from their queues. They stop counting against a prefetch, and their tags stay valid. */
@@ -243,13 +247,14 @@ export class Acknowledgements {
 
   /** Requeues all unacknowledged deliveries, at the client's request or because the channel has closed. */
   requeueAll(): void {
-    // A shovel that stops, or moves to another node, must not use up the delivery limit of its messages.
-    const how = this.#channel.host.isMoving === undefined ? 'requeue' : 'return-uncounted';
+    const { host, closed } = this.#channel;
+    // A shovel that stops, or moves to another node, has not failed to handle its messages.
+    const how = host.isMoving !== undefined ? 'recalled' : closed ? causeOfClose(host.connection) : 'failed';
     for (const tag of this.#unacked.upTo(0)) {
       // A stream keeps its messages after delivery, so there is nothing to requeue.
       if (isStreamDelivery(this.#unacked.find(tag) as Unacked)) continue;
       const unacked = this.#unacked.take(tag);
-      this.#pass(unacked, how, !this.#channel.closed);
+      this.#pass(unacked, how, !closed);
       this.#settled(unacked);
     }
   }

@@ -22,6 +22,7 @@ import { countsOf, MessageCounts } from '../model/message-counts.js';
 import type { Content } from '../wire/frame-writer.js';
 import { queueLock } from '../topology/lock-names.js';
 import { PublishLedger } from '../../../transport/publishes/publish-ledger.js';
+import { requeue } from '../../../core/lease-ends.js';
 
 /** The state of one AMQP channel. The operations in `operations/` work on it. */
 export class AmqpChannel implements AckedChannel {
@@ -227,7 +228,7 @@ export class AmqpChannel implements AckedChannel {
       // A no-ack delivery cannot be requeued.
       if (noAck || this.credit.admits(queue)) this.#deliver(consumer, delivery);
       else {
-        this.host.settle(delivery, 'return-uncounted');
+        this.host.settle(delivery, requeue('unsent'));
         hasSurplus = true;
       }
       bytes += delivery.message.body.length;

@@ -1,6 +1,6 @@
 import type { Broker, BrokerView } from '../../../core/broker-api.js';
 import type { Placement } from '../../../core/ports/placement.js';
-import type { LeaseToken, Settlement } from '../../../core/queue-types.js';
+import type { LeaseToken } from '../../../core/queue-types.js';
 import type { Clock } from '../../../base/clock.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { Faults } from '../../../core/faults/faults.js';
@@ -19,13 +19,14 @@ import type { HeldBytes, Commit } from './transaction.js';
 import type { ConsumerConnection, MessageEvents } from '../../../core/ports/observer.js';
 import type { Grants } from '../../../core/access/grants.js';
 import type { StrictMode } from '../../../core/strict/strict-mode.js';
-import type { Retry } from '../mapping/delayed-retry.js';
+import type { RequeueCause } from '../mapping/requeues.js';
 import type { Clients } from '../../kit/access/clients.js';
 import type { Traffic } from '../model/message-counts.js';
 import type { Queue } from '../model/types.js';
 import type { QueueLifetimes } from '../topology/queue-lifetimes.js';
 import type { NodeReports, OpenSender, RemoteUses } from './cluster-ports.js';
 import type { PublishLedger, Removal } from '../../../transport/publishes/publish-ledger.js';
+import type { Nack } from '../../../core/lease-ends.js';
 
 /** The capabilities that a client announced. */
 export interface ClientCapabilities {
@@ -82,6 +83,7 @@ export interface ChannelHost extends SessionServices {
   /** Bytes the socket has not taken yet. */
   readonly bufferedBytes: number;
   readonly connectionId: number;
+  readonly isAmqp10: boolean;
   /** How traces name the connection. Absent for clients inside the broker. */
   readonly connection?: ConsumerConnection;
   readonly frameMax: number;
@@ -90,7 +92,7 @@ export interface ChannelHost extends SessionServices {
   /** Flushes the frame writer at the end of this tick. */
   flushSoon(): void;
   /** Settles a delivery. All settlements of one tick are passed to the broker together. */
-  settle(token: SettledToken, how: SettleHow | Retry): void;
+  settle(token: SettledToken, how: Settling): void;
   /** Acknowledges or rejects a delivery, if and when the ledger allows it. The client may have published its copy without waiting. */
   remove(token: DeliveredToken, how: Removal, ledger: PublishLedger): void;
   /** Set where a client publishes and acknowledges on different channels of the model. Otherwise each channel has its own ledger. */
@@ -118,8 +120,11 @@ export interface ChannelHost extends SessionServices {
   closeChannel(channel: AmqpChannel, error: ReplyError): void;
 }
 
-/** `requeue` is for a failed delivery, and `return` for one that the client gives back. See `countsOnlyFailures`. */
-export type SettleHow = 'ack' | 'requeue' | 'return' | 'return-uncounted' | 'reject';
+/** What becomes of a delivery that a client has had. */
+export type SettleHow = 'ack' | 'reject' | RequeueCause;
+
+/** A settlement as the broker gets it. `requeueOf` makes the nack for a delivery that a client has had. */
+export type Settling = 'ack' | 'reject' | Nack;
 
 export interface SettledToken extends LeaseToken {
   /** The channel that has passed the delivery to its client, if one has. */
@@ -129,16 +134,4 @@ export interface SettledToken extends LeaseToken {
 export interface DeliveredToken extends SettledToken {
   /** The `count` of its channel's ledger at the time of the delivery. */
   readonly publishesBefore: number;
-}
-
-const SETTLEMENTS: Readonly<Record<SettleHow, Settlement>> = {
-  ack: { kind: 'ack' },
-  requeue: { kind: 'nack', to: 'origin' },
-  return: { kind: 'nack', to: 'origin' },
-  'return-uncounted': { kind: 'nack', to: 'origin', uncounted: true },
-  reject: { kind: 'reject' },
-};
-
-export function settlementOf(how: SettleHow | Retry): Settlement {
-  return typeof how === 'string' ? SETTLEMENTS[how] : { kind: 'nack', to: 'origin', ...how };
 }

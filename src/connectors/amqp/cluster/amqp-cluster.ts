@@ -30,6 +30,7 @@ import { Retries } from './retries.js';
 import { SendQueues } from './send-queues.js';
 import { ClusterStats } from './stats.js';
 import { followSharedVhosts, forgetIfUnrecorded } from './vhosts.js';
+import { noteInterrupted } from '../../../transport/net/close-cause.js';
 
 export type ClusterParts = TopologyParts &
   ReportsParts &
@@ -160,8 +161,10 @@ export class AmqpCluster {
       log.warn('Closing the AMQP and STOMP connections, because this node was cut off from its cluster', {
         connections: connections.size,
       });
-      for (const connection of connections.values())
+      for (const connection of connections.values()) {
+        noteInterrupted(connection.memory);
         connection.closeConnection(new ReplyError(320, 'this node was cut off from its cluster'), undefined);
+      }
     });
   }
 

@@ -7,9 +7,11 @@ import type { ConnectionInfo } from './connection-info.js';
 import type { PublishScheduler } from './publish-scheduler.js';
 import type { StrictMode } from '../../../core/strict/strict-mode.js';
 import type { SessionServices } from '../channel/host.js';
+import type { Holder } from '../../../base/memory/holder.js';
 
 /** A connection that has logged in, of AMQP 0-9-1 or of a protocol that is translated to it. */
 export interface OpenConnection {
+  readonly memory: Holder;
   info(): ConnectionInfo | undefined;
   closeConnection(error: ReplyError, culprit: undefined): void;
 }

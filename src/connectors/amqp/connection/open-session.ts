@@ -6,7 +6,7 @@ import type { Faults } from '../../../core/faults/faults.js';
 import type { AmqpChannel } from '../channel/amqp-channel.js';
 import type { ClientWriter } from '../channel/client-writer.js';
 import type { Consumer } from '../channel/consuming/consumer.js';
-import type { ClientCapabilities, DeliveredToken, SettledToken, SettleHow } from '../channel/host.js';
+import type { ClientCapabilities, DeliveredToken, SettledToken, Settling } from '../channel/host.js';
 import { HeldBytes, type Commit } from '../channel/transaction.js';
 import { AMQP_LIMITS } from '../config.js';
 import { isTransient, replyErrorOf } from '../errors.js';
@@ -25,11 +25,11 @@ import { connectionId } from '../../../transport/net/client-connection.js';
 import { describeConnection, type ClientTexts } from '../../../transport/net/consumer-connection.js';
 import type { Quota } from '../../kit/quotas/quota.js';
 import type { StrictMode } from '../../../core/strict/strict-mode.js';
-import type { Retry } from '../mapping/delayed-retry.js';
 import type { PauseReason } from '../../../transport/net/connection-input.js';
 import { SessionBase } from './session-base.js';
 import { fieldToJson } from '../mapping/json-headers.js';
 import type { PublishLedger, Removal } from '../../../transport/publishes/publish-ledger.js';
+import { requeue } from '../../../core/lease-ends.js';
 
 /** The connection under an open session. */
 export interface SessionLine {
@@ -137,7 +137,7 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
     return this.#line.isMoving;
   }
 
-  settle(token: SettledToken, how: SettleHow | Retry): void {
+  settle(token: SettledToken, how: Settling): void {
     this.#settlements.add(token, how);
   }
 
@@ -162,7 +162,7 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
     }
     ledger.checkRemoval(how, token.publishesBefore, (mustKeep) => {
       if (!mustKeep) return remove();
-      this.#settlements.add(token, 'return-uncounted');
+      this.#settlements.add(token, requeue('recalled'));
       this.#settlements.flushSoon();
     });
   }

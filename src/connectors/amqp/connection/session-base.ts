@@ -25,8 +25,10 @@ export abstract class SessionBase implements SessionServices {
   readonly vhost: Vhost;
   readonly identity: Identity;
   readonly traffic: Traffic;
+  readonly isAmqp10: boolean;
 
   constructor(services: SessionServices, vhost: Vhost, identity: Identity, isAmqp10 = false) {
+    this.isAmqp10 = isAmqp10;
     this.broker = services.broker;
     this.grants = services.grants;
     this.clients = services.clients;

@@ -1,10 +1,10 @@
 import { BrokerError } from '../../../core/errors.js';
 import type { Faults } from '../../../core/faults/faults.js';
-import { type SettledToken, type SettleHow, settlementOf, type ChannelHost } from '../channel/host.js';
-import type { Retry } from '../mapping/delayed-retry.js';
+import { requeue, type Nack } from '../../../core/lease-ends.js';
+import type { ChannelHost, SettledToken, Settling } from '../channel/host.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 
-const KINDS: readonly SettleHow[] = ['ack', 'reject', 'requeue', 'return', 'return-uncounted'];
+const REMOVALS = ['ack', 'reject'] as const;
 
 type Context = Pick<ChannelHost, 'broker' | 'faults' | 'placement'>;
 
@@ -32,15 +32,9 @@ function groupedByQueue(tokens: readonly SettledToken[]): readonly SettledToken[
 export class Settlements {
   readonly #context: Context;
   readonly #onFailure: (caught: unknown) => void;
-  readonly #tokens: Record<SettleHow, SettledToken[]> = {
-    ack: [],
-    reject: [],
-    requeue: [],
-    return: [],
-    'return-uncounted': [],
-  };
-  /** Requeues of quorum queues, grouped by their delay, their place and whether they count. */
-  #retries: Map<string, { readonly retry: Retry; readonly tokens: SettledToken[] }> | undefined;
+  readonly #removals: Record<'ack' | 'reject', SettledToken[]> = { ack: [], reject: [] };
+  /** Grouped by their cause, their delay and their place. */
+  #requeues: Map<string, { readonly nack: Nack; readonly tokens: SettledToken[] }> | undefined;
   #count = 0;
   /** Those that a request through another node could overtake, and deliveries that never reached the client. */
   readonly #unanswered = new Map<Promise<unknown>, readonly SettledToken[]>();
@@ -53,17 +47,17 @@ export class Settlements {
     this.#onFailure = onFailure;
   }
 
-  add(token: SettledToken, how: SettleHow | Retry): void {
+  add(token: SettledToken, how: Settling): void {
     this.#count++;
     if (typeof how === 'string') {
-      this.#tokens[how].push(token);
+      this.#removals[how].push(token);
       return;
     }
-    this.#retries ??= new Map();
-    const key = `${how.delayMs} ${how.uncounted} ${how.to ?? ''}`;
-    const group = this.#retries.get(key) ?? { retry: how, tokens: [] };
+    this.#requeues ??= new Map();
+    const key = `${how.cause} ${'counting' in how ? how.counting : ''} ${how.delayMs ?? 0} ${how.to}`;
+    const group = this.#requeues.get(key) ?? { nack: how, tokens: [] };
     group.tokens.push(token);
-    this.#retries.set(key, group);
+    this.#requeues.set(key, group);
   }
 
   /** For a settlement that is added outside a read from the socket. */
@@ -85,18 +79,18 @@ export class Settlements {
     if (this.#count === 0) return;
     this.settled += this.#count;
     this.#count = 0;
-    for (const how of KINDS) {
-      const tokens = this.#tokens[how];
+    for (const how of REMOVALS) {
+      const tokens = this.#removals[how];
       if (tokens.length === 0) continue;
-      this.#tokens[how] = [];
+      this.#removals[how] = [];
       const { faults } = this.#context;
       if (how === 'ack' && faults?.isActive === true) this.#acknowledgeWith(faults, tokens);
-      else this.#settle(how === 'ack' || how === 'reject' ? tokens : groupedByQueue(tokens), how);
+      else this.#settle(tokens, how);
     }
-    const retries = this.#retries;
-    if (retries === undefined) return;
-    this.#retries = undefined;
-    for (const { retry, tokens } of retries.values()) this.#settle(tokens, retry);
+    const requeues = this.#requeues;
+    if (requeues === undefined) return;
+    this.#requeues = undefined;
+    for (const { nack, tokens } of requeues.values()) this.#settle(groupedByQueue(tokens), nack);
   }
 
   #acknowledgeWith({ calls }: Faults, tokens: readonly SettledToken[]): void {
@@ -104,24 +98,26 @@ export class Settlements {
     calls.acknowledge(tokens, acknowledge, { isUnanswered: true }).catch((fault: unknown) => {
       this.#onFailure(fault);
       // The channel has forgotten these deliveries, so closing it does not requeue them.
-      this.#settle(tokens, 'requeue');
+      this.#settle(tokens, requeue('disconnected'));
     });
   }
 
   /** Each partition gets a call of its own, so that its trouble affects only the channels that hold its messages. */
-  #settle(all: readonly SettledToken[], how: SettleHow | Retry): void {
+  #settle(all: readonly SettledToken[], how: Settling): void {
     const { broker, placement } = this.#context;
     const { isPartitioned } = placement;
+    const settlement = typeof how === 'string' ? { kind: how } : how;
+    const isUnseen = typeof how !== 'string' && (how.cause === 'unsent' || how.cause === 'recalled');
     for (const tokens of isPartitioned
       ? groupedBy(all, (queue) => placement.partitionOf({ queue }))
       : [all]) {
       // The outcomes are ignored: a refused token means that the message was purged or its queue was deleted.
-      const answered = broker.settle({ tokens, settlement: settlementOf(how) }).catch((caught: unknown) => {
+      const answered = broker.settle({ tokens, settlement }).catch((caught: unknown) => {
         const error = BrokerError.from(caught);
         if (error.kind !== 'lease-lost') this.#onFailure(caught);
         else for (const owner of new Set(tokens.map((one) => one.owner))) owner?.onDeliveriesLost(error);
       });
-      if (how !== 'return-uncounted' && !isPartitioned) continue;
+      if (!isUnseen && !isPartitioned) continue;
       this.#unanswered.set(answered, tokens);
       void answered.then(() => this.#unanswered.delete(answered));
     }

@@ -4,8 +4,7 @@ import type { Identity } from '../model/clients.js';
 import { AmqpChannel } from '../channel/amqp-channel.js';
 import { Confirms } from '../channel/confirms.js';
 import { operationOf, runSettled } from '../channel/dispatch.js';
-import type { ChannelHost, ClientCapabilities, SettleHow, SessionServices } from '../channel/host.js';
-import { settlementOf } from '../channel/host.js';
+import type { ChannelHost, ClientCapabilities, SessionServices, Settling } from '../channel/host.js';
 import { HeldBytes } from '../channel/transaction.js';
 import { isTransient, replyErrorOf } from '../errors.js';
 import { Publisher, type PublisherHost } from '../publishing/publisher.js';
@@ -16,7 +15,6 @@ import type { Method, MethodArgs, MethodName } from '../wire/methods.js';
 import { type Properties, encodeProperties } from '../wire/properties.js';
 import type { ReplyError } from '../wire/reply.js';
 import type { Queue } from '../model/types.js';
-import type { Retry } from '../mapping/delayed-retry.js';
 import { SessionBase } from '../connection/session-base.js';
 import type { Log } from '../../../base/log.js';
 import type { Removal } from '../../../transport/publishes/publish-ledger.js';
@@ -100,9 +98,9 @@ export class InProcessClient extends SessionBase implements ChannelHost, Publish
     this.vhost.tracer?.published(this.#channel, content, queues);
   }
 
-  settle(token: LeaseToken, how: SettleHow | Retry): void {
+  settle(token: LeaseToken, how: Settling): void {
     this.broker
-      .settle({ tokens: [token], settlement: settlementOf(how) })
+      .settle({ tokens: [token], settlement: typeof how === 'string' ? { kind: how } : how })
       .catch((error: unknown) => this.onFailure(error));
   }
 

@@ -4,7 +4,7 @@ import { withFittingDeaths } from './death-headers.js';
 import { withIntegerHeader } from './extra-header.js';
 import { foreignParts } from './foreign-message.js';
 import { type MessageParts, partsOf } from './message-origin.js';
-import { countsOnlyFailures } from './delayed-retry.js';
+import { countsOnlyFailures } from './requeues.js';
 import { PREFIX } from './queue-channel.js';
 import type { AmqpConfig } from '../config.js';
 

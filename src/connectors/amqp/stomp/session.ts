@@ -147,7 +147,7 @@ export class StompSession {
   forget(subscription: Subscription): void {
     subscription.isActive = false;
     this.subscriptions.delete(subscription.options.name.tag);
-    for (const tag of subscription.takeAll()) this.channel.settle(tag, 'requeue');
+    for (const tag of subscription.takeAll()) this.channel.settle(tag, 'disconnected');
   }
 
   /** Settles the messages of an ACK or NACK frame, after the earlier sends or at the commit of its transaction. Its receipt waits for the result. */

@@ -12,6 +12,8 @@ import { routeOf, type Route } from './routes.js';
 import { takingFrom } from '../../../transport/net/consumer-connection.js';
 import type { EndpointContext } from '../requests/context.js';
 import type { TopicContext } from '../sns/topics/topic-registry.js';
+import type { Clock } from '../../../base/clock.js';
+import { timeShortPoll } from '../sqs/receiving/short-polls.js';
 
 /** A request that has been authenticated, parsed and authorized. */
 interface AdmittedRequest {
@@ -31,8 +33,8 @@ export class AwsRouting {
     const { attempts, placement } = services;
     this.#services = services;
     this.#forwarder = new Forwarder(placement, 'aws', {
-      call: async (request, signal) => {
-        const exchange = new ForwardedExchange(request, signal);
+      call: async (request, signal, caller) => {
+        const exchange = new ForwardedExchange(request, signal, caller);
         await handle(exchange);
         return exchange.answer;
       },
@@ -96,11 +98,23 @@ export class AwsRouting {
     const send = (signal?: AbortSignal): Promise<Uint8Array | undefined> =>
       this.#forwarder.call(route.target, request, signal);
     // A cancelled long poll runs locally, where it returns no messages at once.
-    const answer = await (route.isLongPoll === true ? call.whileConnected(send) : send());
+    const answer = await (route.isLongPoll === true
+      ? call.whileConnected(send)
+      : send(takes ? whenGivenUp(exchange, this.#services.clock) : undefined));
     if (answer === undefined) return false;
     const { status, headers, body } = decodeAnswer(answer);
     if (status >= 400) this.#services.counters.faults++;
     exchange.reply(status, headers, body);
     return true;
   }
+}
+
+/** Lets the leader know that nobody gets the messages of a short poll, so that their deliveries do not count. */
+function whenGivenUp(exchange: HttpExchange, clock: Clock): AbortSignal {
+  const givenUp = new AbortController();
+  const mayHaveGivenUp = timeShortPoll(clock);
+  exchange.onPeerGone(() => {
+    if (mayHaveGivenUp()) givenUp.abort();
+  });
+  return givenUp.signal;
 }

@@ -23,6 +23,7 @@ import { type Job, reportCall } from '../targets/job.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { SendOutcome } from '../../../core/queue-types.js';
 import { isTransient } from '../shared/errors.js';
+import { abortedOutcome } from '../../kit/delivery/outcome.js';
 
 /** What a delivery to any kind of target uses. */
 export interface DeliveryContext extends ForwardingContext, EventsContext {
@@ -97,12 +98,12 @@ async function invokeFunction(job: Job<DeliveryContext>, name: string): Promise<
       'NO_RESOURCE',
       `the function '${name}' is not in the configuration's list \`functions\``,
     );
-  if (!(await handler.slots.take(signals.closing))) return { kind: 'interrupted', isCounted: false };
+  if (!(await handler.slots.take(signals.closing))) return { kind: 'interrupted', cause: 'unsent' };
   try {
-    if (!mayDeliver(services, handOver)) return { kind: 'interrupted', isCounted: false };
+    if (!mayDeliver(services, handOver)) return { kind: 'interrupted', cause: 'unsent' };
     const timeoutMs = handler.waitMs() ?? TIMEOUT_SECONDS_MAX * 1000;
     const invocation = await handler.invoke(handOver.payload, timeoutMs, signals.stopping);
-    if (invocation.kind === 'aborted') return { kind: 'interrupted', isCounted: invocation.sent === true };
+    if (invocation.kind === 'aborted') return abortedOutcome(invocation);
     if (invocation.kind === 'failed' && usesLambdaRetries(services.strict, name))
       return await retryAsLambda(job, invocation);
     const reason = reportCall(job, invocation);

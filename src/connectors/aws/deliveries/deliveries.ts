@@ -4,7 +4,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import type { Delivery, ConsumerProfile, LeaseToken } from '../../../core/queue-types.js';
 import { ConsumerSource, fixedWindow } from '../../kit/delivery/consumer-source.js';
 import { DeliveryLoop, type LoopSignals } from '../../kit/delivery/delivery-loop.js';
-import { type Outcome, requeue } from '../../kit/delivery/outcome.js';
+import { type Outcome } from '../../kit/delivery/outcome.js';
 import { markInternal } from '../shared/access/internal-queues.js';
 import type { RunningService } from '../shared/lazy-service.js';
 import { DELIVERY_QUEUE_KIND, DESTINATION_KIND, RULE_KIND } from '../event-model/events/records.js';
@@ -17,6 +17,7 @@ import { nextTurn } from '../../../base/turn.js';
 import { PausedRunAsUsers } from '../../kit/delivery/run-as-user.js';
 import { SCHEDULE_KIND } from '../event-model/scheduler/records.js';
 import type { AwsContext } from '../shared/context.js';
+import { requeue } from '../../../core/lease-ends.js';
 
 /** The limits on the attempts that run at once for one queue, and on their payloads. */
 const ATTEMPTS_MAX = 128;
@@ -102,7 +103,10 @@ class HeldDeliveries {
     try {
       for (let at = 0; at < leases.length; at += RELEASES_PER_CALL) {
         await nextTurn();
-        await broker.settle({ tokens: leases.slice(at, at + RELEASES_PER_CALL), settlement: requeue(false) });
+        await broker.settle({
+          tokens: leases.slice(at, at + RELEASES_PER_CALL),
+          settlement: requeue('unsent'),
+        });
       }
     } catch (error) {
       log.debug('Failed to requeue the messages of a paused target', { error });

@@ -20,7 +20,10 @@ export interface CallHost {
 }
 
 /** The parts of a call that the endpoint has already determined. */
-export type CallParts = Omit<Call<EndpointContext>, 'origin' | 'connection' | 'header' | 'whileConnected'>;
+export type CallParts = Omit<
+  Call<EndpointContext>,
+  'origin' | 'connection' | 'header' | 'whileConnected' | 'isPeerGone'
+>;
 
 /**
  * A running request. It is a class because each object literal with a getter gets its own hidden class in V8, which
@@ -67,6 +70,13 @@ export class RequestCall implements Call<EndpointContext> {
 
   header(name: string): string | undefined {
     return this.#exchange.header(name);
+  }
+
+  isPeerGone(): boolean {
+    let isGone = false;
+    this.#exchange.onPeerGone(() => (isGone = true));
+    this.#exchange.onPeerGone(undefined);
+    return isGone;
   }
 
   whileConnected<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {

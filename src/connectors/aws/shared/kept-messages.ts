@@ -29,7 +29,7 @@ export function waitOutcome(
       reason,
       delayMs,
     });
-  return { kind: 'interrupted', isCounted: false, delayMs };
+  return { kind: 'interrupted', cause: 'unsent', delayMs };
 }
 
 /** Moves a message that a client has sent to one of the connector's own queues, and that is of no use there, to a native queue. */

@@ -1,6 +1,5 @@
 import type { Delivery } from '../../../core/queue-types.js';
 import type { MessageBatch } from '../../kit/delivery/batch-source.js';
-import { requeue } from '../../kit/delivery/outcome.js';
 import { pause } from '../../kit/delivery/pause.js';
 import { postDetails, waitDetails } from '../../../transport/outgoing/post-events.js';
 import { inProcessCall } from '../shared/calls/in-process-call.js';
@@ -18,6 +17,7 @@ import {
 import type { TriggerSettings } from '../config/triggers-schema.js';
 import { sqsRecord, type SqsRecord } from './sqs-event.js';
 import type { SqsContext } from '../sqs/context.js';
+import { requeue } from '../../../core/lease-ends.js';
 
 const POLL_MS = 20_000;
 const EMPTY_EVENT_BYTES = '{"Records":[]}'.length;
@@ -143,7 +143,7 @@ export class Batch implements MessageBatch {
   /** Requeues messages without counting the receive. */
   async requeue(deliveries: readonly Delivery[]): Promise<void> {
     if (deliveries.length === 0) return;
-    await this.#services.broker.settle({ tokens: deliveries, settlement: requeue(false) });
+    await this.#services.broker.settle({ tokens: deliveries, settlement: requeue('unsent') });
   }
 
   /** Reports the result of an invocation as one `delivered` event for each message. `failureOf` tells why the response fails a message. */

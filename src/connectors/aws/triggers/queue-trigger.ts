@@ -2,7 +2,7 @@ import { realTime } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
 import { BatchSource, type BatchJob } from '../../kit/delivery/batch-source.js';
 import { DeliveryLoop } from '../../kit/delivery/delivery-loop.js';
-import type { Outcome } from '../../kit/delivery/outcome.js';
+import { abortedOutcome, type Outcome } from '../../kit/delivery/outcome.js';
 import { queueKeyOfArn } from '../shared/names.js';
 import { QUEUE_KIND, type Queue } from '../sqs/queues/queue-registry.js';
 import { readBatchResponse, sortItems } from './batch-response.js';
@@ -97,10 +97,10 @@ export class QueueTrigger {
     const event = JSON.stringify({ Records: items.map(({ record }) => record) });
     const invocation = await handler.invoke(event, timeoutMs, stopping);
     if (job.isStale()) return SETTLED;
-    if (invocation.kind === 'aborted') return { kind: 'interrupted', isCounted: invocation.sent === true };
+    if (invocation.kind === 'aborted') return abortedOutcome(invocation);
     if (invocation.kind === 'unavailable') {
       batch.report(items, invocation);
-      return { kind: 'interrupted', isCounted: false };
+      return { kind: 'interrupted', cause: 'unsent' };
     }
     const reasonOf = this.#failuresOf(items, invocation);
     batch.report(items, invocation, reasonOf);

@@ -3,6 +3,7 @@ import type { DeliveryVerdict, HandedMessage } from '../extensions.js';
 import { deliveredFields } from './message-mapping.js';
 import type { SubscriptionInfo } from '../registry/records.js';
 import type { GcpServices } from '../services.js';
+import { requeue } from '../../../core/lease-ends.js';
 
 /** The initial and the maximum delay before a refused delivery is retried. */
 const REFUSED_MIN_MS = 100;
@@ -39,9 +40,9 @@ export function hasTransforms({ resource }: SubscriptionInfo): boolean {
  * the message would be redelivered and fail in a tight loop until it expires.
  */
 export function refusalOf({ resource }: SubscriptionInfo, { receiveCount }: Delivery): Settlement {
-  if (resource.retryPolicy !== undefined) return { kind: 'nack', to: 'origin' };
+  if (resource.retryPolicy !== undefined) return requeue('failed');
   const delayMs = Math.min(REFUSED_MIN_MS * 2 ** (receiveCount - 1), REFUSED_MAX_MS);
-  return { kind: 'nack', to: 'origin', delayMs };
+  return requeue('failed', delayMs);
 }
 
 async function runSteps(

@@ -5,7 +5,7 @@ import type { Log } from '../../../base/log.js';
 import type { Delivery, SettleReport } from '../../../core/queue-types.js';
 import { ConsumerSource } from '../../kit/delivery/consumer-source.js';
 import { DeliveryLoop } from '../../kit/delivery/delivery-loop.js';
-import type { Outcome } from '../../kit/delivery/outcome.js';
+import { abortedOutcome, type Outcome } from '../../kit/delivery/outcome.js';
 import type { OutgoingHttp, PostOutcome } from '../../../transport/outgoing/http-client.js';
 import { endpointName, postDetails } from '../../../transport/outgoing/post-events.js';
 import type { DeliveryVerdict, HandedMessage } from '../extensions.js';
@@ -124,7 +124,7 @@ export class PushSender {
       const prepared = await this.#prepare(info, delivery, stopping);
       if (prepared === 'late') {
         this.#window.abandoned();
-        return { kind: 'interrupted', isCounted: false };
+        return { kind: 'interrupted', cause: 'unsent' };
       }
       if (prepared === 'drop' || prepared === 'refuse') {
         // A transform's verdict says nothing about the endpoint's health.
@@ -142,7 +142,7 @@ export class PushSender {
     const report = this.#report(info, delivery, handed, outcome);
     if (outcome.kind === 'aborted') {
       this.#window.abandoned();
-      return { kind: 'interrupted', isCounted: outcome.sent === true };
+      return abortedOutcome(outcome);
     }
     if (outcome.kind === 'answered' && ACKNOWLEDGES.has(outcome.status)) {
       this.#recovered();

@@ -17,6 +17,7 @@ import type { ConsumerConnection } from '../../../core/ports/observer.js';
 import { takingFrom } from '../../../transport/net/consumer-connection.js';
 import { realSleep } from '../../../base/within.js';
 import { nextTurn } from '../../../base/turn.js';
+import { requeue } from '../../../core/lease-ends.js';
 
 /** Tests that were written for Google's fake expect the answer to a publish before its message. Only the test API turns this delay on. */
 const TEST_DELAY_MS = 2;
@@ -249,6 +250,10 @@ export class PullStream implements CreditHolder, SubscriptionStream {
 
   #send(handed: { deliveries: readonly Delivery[]; messages?: readonly HandedMessage[] }): void {
     if (handed.deliveries.length === 0) return;
+    if (this.#ended) {
+      this.#takeBack(handed.deliveries);
+      return;
+    }
     const subscription = this.#subscription;
     this.#services.counters.delivered += handed.deliveries.length;
     if (this.#isIntermediary)
@@ -260,6 +265,16 @@ export class PullStream implements CreditHolder, SubscriptionStream {
     for (const response of encodeDeliveries(subscription, handed, subscription.properties())) {
       this.#write(response);
     }
+  }
+
+  /** For deliveries that the stream's end has overtaken. If this fails, their leases expire. */
+  #takeBack(tokens: readonly Delivery[]): void {
+    if (tokens.length > 0)
+      this.#services.broker.settle({ tokens, settlement: requeue('unsent') }).catch((caught: unknown) => {
+        this.#services.log.debug('Failed to requeue the unsent messages of a closed StreamingPull stream', {
+          error: String(caught),
+        });
+      });
   }
 
   #sendLater(deliveries: readonly Delivery[]): void {
@@ -285,7 +300,8 @@ export class PullStream implements CreditHolder, SubscriptionStream {
 
   /** Transforms can expand messages a thousandfold, so each part waits until the client has read most of the earlier ones. */
   async #transformInParts(deliveries: readonly Delivery[]): Promise<void> {
-    for (let rest = deliveries; rest.length > 0 && !this.#ended;) {
+    let rest = deliveries;
+    while (rest.length > 0 && !this.#ended) {
       if (this.#pendingBytes > TRANSFORM_LIMITS.growthBytesMax) {
         await new Promise<void>((resolve) => (this.#onWritten = resolve));
         continue;
@@ -294,6 +310,7 @@ export class PullStream implements CreditHolder, SubscriptionStream {
       this.#send(handed);
       rest = handed.rest.filter((delivery) => this.#services.broker.holds(delivery));
     }
+    this.#takeBack(rest);
   }
 
   #write(response: Buffer): void {

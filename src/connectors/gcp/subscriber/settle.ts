@@ -9,6 +9,7 @@ import { statusWithInfo } from '../requests/status-details.js';
 import { ackIdCount, ackIdText, type AckIdList } from '../wire/acknowledge.js';
 import { readAckId } from '../wire/ack-id.js';
 import type { LiveSubscription } from './subscriptions.js';
+import { requeue } from '../../../core/lease-ends.js';
 
 /**
  * The outcome of each ack id, by its index in the request. The lists are empty without exactly-once
@@ -112,7 +113,7 @@ export async function modifyAckDeadlines(
   if (seconds < 0 || seconds > GCP_LIMITS.ackDeadlineSecondsMax) throw badAckDeadline(seconds, 0);
   subscription.used(services.clock.now());
   const settlement: Settlement =
-    seconds === 0 ? { kind: 'nack', to: 'origin' } : { kind: 'extend', leaseMs: seconds * 1000 };
+    seconds === 0 ? requeue('failed') : { kind: 'extend', leaseMs: seconds * 1000 };
   if (!subscription.exactlyOnce) {
     const tokens = leaseTokens(subscription, subscription.channel(), ackIds);
     await settle(services, subscription, { tokens, settlement, durable });

@@ -1,4 +1,4 @@
-import { realTime } from '../../../base/clock.js';
+import { afterJump, realTime } from '../../../base/clock.js';
 import { holderOf } from '../../../base/memory/holder.js';
 import { mapInSteps } from '../../../base/slices.js';
 import type { BatchPage, StoredBatch } from '../../../core/batch-types.js';
@@ -14,8 +14,9 @@ import { partitionLog } from '../topics/topics.js';
 import { consumerOf } from '../tracing/record-traces.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import type { ShareFetchRequest, ShareFetchResponsePartitionData } from '../wire/gen/messages.js';
-import { refusalOf, type PartitionResult } from './acknowledgements.js';
+import { lockDurationMs, refusalOf, type PartitionResult } from './acknowledgements.js';
 import type { SessionPartition, ShareSession } from './sessions.js';
+import { groupSetting } from '../groups/group-settings.js';
 
 const RECORD_LIMIT_MODE = 1;
 /** Unless its first batch is larger. */
@@ -26,11 +27,16 @@ const WAIT_MS_MAX = 5 * 60_000;
 /** Nothing wakes a fetch when a partition gets its first record for `by_duration`, so the next fetch must look for it. */
 const UNSTARTED_WAIT_MS_MAX = 500;
 
+/** A client gives up on a response some time after its `maxWaitMs`. franz-go waits 5 s longer, and then connects again. */
+const LATE_AFTER_MS = 1_000;
+
 /** One existing partition of the session, with what has been acquired in it. */
 interface Source {
   readonly place: SessionPartition;
   readonly topic: string;
   readonly log: ChannelName;
+  /** It has acquired records, or has asked for some without getting an answer. */
+  mayHold: boolean;
   ranges: readonly DeliveredRange[];
   records: Uint8Array[];
   /** The first acquired offset and the batches, for injected faults. */
@@ -40,16 +46,21 @@ interface Source {
 
 export type FetchedShare = PartitionResult & Omit<ShareFetchResponsePartitionData, keyof Failure>;
 
-/** Acquires the records of one ShareFetch. */
+/** Acquires the records of one ShareFetch. They count as unsent until `finish`, which must follow whatever happens. */
 export class Acquisition {
   readonly #session: ShareSession;
-  readonly #request: ShareFetchRequest;
+  #request: ShareFetchRequest;
   readonly #call: Call;
   /** Those without a failure. */
   readonly #sources = new Map<SessionPartition, Source>();
   readonly #failures = new Map<SessionPartition, Failure>();
   /** The logs in which `by_duration` has yet to find a record. */
   #unstarted: ReadonlySet<ChannelName> = new Set();
+  readonly #fetch: number;
+  /** In real time. */
+  readonly #lateAt: number;
+  /** In message time: no lock of this fetch has ended before. */
+  #locksEndAt = Infinity;
   #records = 0;
   #bytes = 0;
 
@@ -57,9 +68,13 @@ export class Acquisition {
     this.#session = session;
     this.#request = request;
     this.#call = call;
+    this.#fetch = call.shared.shares.sessions.beginFetch(session);
+    this.#lateAt = realTime(call.connection.context.clock).now() + request.maxWaitMs + LATE_AFTER_MS;
   }
 
-  async run(): Promise<FetchedShare[]> {
+  /** `request` has the limits that apply under the client's quota. */
+  async run(request: ShareFetchRequest): Promise<FetchedShare[]> {
+    this.#request = request;
     const { shared, connection } = this.#call;
     const places = [...this.#session.partitions.values()];
     // Each request begins with another partition, so that a busy one cannot starve the others.
@@ -76,10 +91,33 @@ export class Acquisition {
     });
     for (const source of this.#all)
       if (source.ranges.length > 0) await shared.traces.reports.settled(source.log);
-    if (this.#isOver) for (const source of this.#all) this.#takeBack(source);
     shared.counters.fetched_bytes_total += this.#bytes;
     const results = await connection.slice.run(mapInSteps(places, (place) => this.#resultOf(place)));
     return results.filter((result) => result !== undefined);
+  }
+
+  /**
+   * Call it in the turn in which the response is sent, or when the request has failed. Returns false if the response must have no records,
+   * because the session or their locks have ended meanwhile. They are then taken back.
+   */
+  finish(isAnswered: boolean): boolean {
+    const { shared, connection } = this.#call;
+    const { clock } = connection.context;
+    const { fetches, groupId } = this.#session;
+    const acquired = this.#all.filter(({ ranges }) => ranges.length > 0);
+    fetches.end(this.#fetch);
+    if (acquired.length === 0) return true;
+    if (!isAnswered || this.#isOver || clock.now() >= this.#locksEndAt) {
+      for (const source of acquired) this.#takeBack(source);
+      return false;
+    }
+    const limit = Number(groupSetting(shared.groupSettings, groupId, 'share.delivery.count.limit'));
+    const withLast = acquired.flatMap(({ log, ranges }) =>
+      ranges.some((one) => one.deliveries >= limit) ? log : [],
+    );
+    if (realTime(clock).now() > this.#lateAt) fetches.answeredLate(this.#fetch, withLast);
+    else shared.shares.sessions.release(this.#session, withLast, { fetch: this.#fetch, end: 'arrived' });
+    return true;
   }
 
   get #all(): Source[] {
@@ -108,6 +146,7 @@ export class Acquisition {
         place,
         topic: topic.name,
         log,
+        mayHold: false,
         ranges: [],
         records: [],
         from: 0,
@@ -137,8 +176,10 @@ export class Acquisition {
   }
 
   #takeBack(source: Source): void {
-    if (source.ranges.length > 0)
-      void this.#call.shared.shares.sessions.takeBack(this.#session, source.log, source.ranges);
+    const { sessions } = this.#call.shared.shares;
+    if (source.mayHold)
+      sessions.release(this.#session, [source.log], { fetch: this.#fetch, end: { cause: 'unsent' } });
+    source.mayHold = false;
     source.ranges = [];
     source.records = [];
     source.pages = [];
@@ -223,16 +264,19 @@ export class Acquisition {
   }
 
   async #lease(source: Source, bytesMax: number): Promise<void> {
-    const { client, shared } = this.#call;
+    const { client, shared, connection } = this.#call;
     const { maxRecords, shareAcquireMode, batchSize } = this.#request;
     if (this.#isOver || this.#records >= maxRecords || (this.#records > 0 && this.#bytes >= bytesMax)) return;
     // A topic that was created again during the wait has the same log name.
     requireTopicById(this.#call, source.place.topicId);
+    const locksEndAt = afterJump(connection.context.clock) + lockDurationMs(this.#session, this.#call);
+    source.mayHold = true;
     const leased = await client.broker.batches.lease({
       channel: source.log,
       window: this.#session.groupId,
       holder: this.#session.memberId,
       node: shared.shares.node,
+      fetch: this.#fetch,
       connection: consumerOf(this.#call),
       maxRecords: maxRecords - this.#records,
       isExact: shareAcquireMode === RECORD_LIMIT_MODE,
@@ -241,7 +285,9 @@ export class Acquisition {
       atLeastOne: this.#records === 0,
     });
     if (leased === undefined) source.place.log = undefined;
+    source.mayHold = leased?.ranges[0] !== undefined;
     if (leased?.ranges[0] === undefined) return;
+    this.#locksEndAt = Math.min(this.#locksEndAt, locksEndAt);
     source.ranges = leased.ranges;
     source.from = leased.ranges[0].first;
     const batches = leased.batches ?? (await this.#readAgain(source));

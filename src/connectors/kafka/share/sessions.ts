@@ -1,12 +1,14 @@
 import { holderOf } from '../../../base/memory/holder.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { OffsetRange } from '../../../core/window-types.js';
+import type { WindowRelease } from '../../../core/window-types.js';
 import { partitionKey, type PartitionList } from '../groups/consumer/partitions.js';
 import { GROUP_LIMITS } from '../groups/limits.js';
 import type { Connection } from '../session/connection.js';
 import { mapInSlices } from '../session/lists.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
+import { OpenFetches } from './open-fetches.js';
+import { causeOfClose } from '../../../transport/net/close-cause.js';
 
 export const OPENING = 0;
 export const CLOSING = -1;
@@ -34,6 +36,7 @@ export interface ShareSession extends SessionName {
   readonly connection: Connection;
   /** By `partitionKey`. */
   readonly partitions: Map<string, SessionPartition>;
+  readonly fetches: OpenFetches;
   /** That of its next request. */
   epoch: number;
 }
@@ -44,6 +47,7 @@ export class ShareSessions {
   readonly #node: string | undefined;
   readonly #byName = new Map<string, ShareSession>();
   readonly #byConnection = new WeakMap<Connection, Set<ShareSession>>();
+  #lastFetch = 0;
 
   constructor(ownBroker: Broker, node: string | undefined) {
     this.#node = node;
@@ -52,15 +56,16 @@ export class ShareSessions {
 
   /** It replaces the member's open session, whose locks stay. */
   open({ groupId, memberId }: SessionName, connection: Connection): ShareSession {
+    const replaced = this.#byName.get(keyOf({ groupId, memberId }));
     const session: ShareSession = {
       groupId,
       memberId,
       connection,
       partitions: new Map(),
+      fetches: new OpenFetches(replaced?.fetches),
       epoch: OPENING + 1,
     };
     if (connection.signal.aborted) throw notFound();
-    const replaced = this.#byName.get(keyOf(session));
     if (replaced !== undefined) this.#forget(replaced);
     const siblings = this.#sessionsOf(connection);
     if (siblings.size >= GROUP_LIMITS.shareSessionsMax) throw limitReached();
@@ -79,6 +84,8 @@ export class ShareSessions {
         `The share session does not expect the epoch ${epoch}.`,
       );
     session.epoch = (session.epoch % EPOCH_MAX) + 1;
+    for (const [fetch, logs] of session.fetches.takeLate())
+      this.release(session, logs, { fetch, end: 'arrived' });
     return session;
   }
 
@@ -104,28 +111,39 @@ export class ShareSessions {
     throw limitReached();
   }
 
-  /** Never rejects: a lock that cannot be released expires. A stop of the broker does not count as a delivery. */
+  /** Returns the number of a new fetch, whose records count as unsent until `session.fetches` is told otherwise. */
+  beginFetch(session: ShareSession): number {
+    session.fetches.begin(++this.#lastFetch);
+    return this.#lastFetch;
+  }
+
+  /** Releases what the member has acquired through this node so far. Never rejects. */
   async close(session: ShareSession): Promise<void> {
     if (!this.isOpen(session)) return;
-    const { groupId: window, memberId: holder, connection, partitions } = session;
-    const settlements = connection.isDraining ? 'interrupt' : 'release';
+    const { connection, partitions, fetches } = session;
+    const cause = connection.isDraining ? 'interrupted' : causeOfClose(connection.socket);
+    const release = { fetches: fetches.ends(), rest: { upTo: this.#lastFetch, end: { cause } } } as const;
     const logs = [...partitions.values()].flatMap(({ log }) => log ?? []);
     this.#forget(session);
+    await this.#settle(session, logs, release);
+  }
+
+  /** Ends or confirms the leases of one fetch. It leaves alone what the member has acquired since, also of the same records. */
+  release(name: SessionName, logs: readonly ChannelName[], fetch: WindowRelease['fetches'][number]): void {
+    if (logs.length > 0) void this.#settle(name, logs, { fetches: [fetch], rest: undefined });
+  }
+
+  /** Never rejects: a lock that cannot be released expires. */
+  async #settle(
+    { groupId: window, memberId: holder }: SessionName,
+    logs: readonly ChannelName[],
+    settlements: WindowRelease,
+  ): Promise<void> {
     await mapInSlices(logs, (channel) =>
       this.#broker.batches
         .settle({ channel, window, holder, node: this.#node, settlements })
         .catch(() => undefined),
     );
-  }
-
-  /** Releases records that were never sent to the member. Never rejects. */
-  async takeBack(
-    { groupId: window, memberId: holder }: SessionName,
-    channel: ChannelName,
-    ranges: readonly OffsetRange[],
-  ): Promise<void> {
-    const settlements = ranges.map(({ first, end }) => ({ first, end, outcomes: ['interrupt' as const] }));
-    await this.#broker.batches.settle({ channel, window, holder, settlements }).catch(() => undefined);
   }
 
   #sessionsOf(connection: Connection): Set<ShareSession> {

@@ -4,7 +4,7 @@ import { BrokerError } from '../../../core/errors.js';
 import type { Consumer, ConsumeRequest, ConsumerProfile, Delivery } from '../../../core/queue-types.js';
 import { RECOVERY_MS, type Intake, type Source } from './delivery-loop.js';
 import type { PauseState } from './run-as-user.js';
-import { requeue } from './outcome.js';
+import { requeue } from '../../../core/lease-ends.js';
 
 /** Limits the number of attempts that run at once. */
 export interface ConcurrencyWindow {
@@ -92,7 +92,7 @@ export class ConsumerSource implements Source<Delivery> {
     if (error.kind === 'draining' || error.kind === 'lease-lost') return;
     this.#options.onAttemptError(error);
     try {
-      await this.#options.broker.settle({ tokens: [delivery], settlement: requeue(false, RECOVERY_MS) });
+      await this.#options.broker.settle({ tokens: [delivery], settlement: requeue('recalled', RECOVERY_MS) });
     } catch (refusal) {
       // The message still returns, because its lease ends with this node's leadership or membership.
       const { kind } = BrokerError.from(refusal);

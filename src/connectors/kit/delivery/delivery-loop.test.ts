@@ -17,7 +17,8 @@ import {
   type LoopSignals,
   type Source,
 } from './delivery-loop.js';
-import { DEAD_LETTER_RETRY_MS, requeue, type Outcome } from './outcome.js';
+import { requeue } from '../../../core/lease-ends.js';
+import { DEAD_LETTER_RETRY_MS, type Outcome } from './outcome.js';
 import { Slots } from './slots.js';
 import { quietTurns } from '../../../../test/support/harness/turns.js';
 
@@ -105,7 +106,9 @@ class Rig {
       source,
       deliver: (job, signals) =>
         new Promise((resolve, reject) => {
-          signals.stopping.addEventListener('abort', () => resolve({ kind: 'interrupted', isCounted: true }));
+          signals.stopping.addEventListener('abort', () =>
+            resolve({ kind: 'interrupted', cause: 'unconfirmed' }),
+          );
           const end = (outcome: Outcome | Error): Promise<void> => {
             if (outcome instanceof Error) reject(outcome);
             else resolve(outcome);
@@ -161,7 +164,7 @@ class Rig {
         },
         async release() {
           failIfRefused('release');
-          await broker.settle({ tokens: deliveries, settlement: requeue(false) });
+          await broker.settle({ tokens: deliveries, settlement: requeue('unsent') });
         },
       };
     };
@@ -192,8 +195,8 @@ describe('the outcome of an attempt', () => {
   it('counts an interrupted attempt only when told to, and keeps the order', async () => {
     const rig = await Rig.with(['a', 'b']);
     await rig.consume();
-    await rig.end(0, { kind: 'interrupted', isCounted: false });
-    await rig.end(1, { kind: 'interrupted', isCounted: true });
+    await rig.end(0, { kind: 'interrupted', cause: 'unsent' });
+    await rig.end(1, { kind: 'interrupted', cause: 'unconfirmed' });
     expect(rig.labels).toEqual(['a#1', 'a#1', 'a#2']);
   });
 

@@ -16,7 +16,8 @@ async function holding() {
   const bodiesIn = async (name: string) =>
     (await take(name)).map((one) => Buffer.from(one.message.body).toString());
   const isHeld = () => broker.queueStats(named('source'))?.inFlight === 1;
-  const endLease = () => broker.settle({ tokens: deliveries, settlement: { kind: 'nack', to: 'origin' } });
+  const endLease = () =>
+    broker.settle({ tokens: deliveries, settlement: { kind: 'nack', cause: 'failed', to: 'origin' } });
   return { broker, deliveries, bodiesIn, isHeld, endLease };
 }
 

@@ -1,9 +1,10 @@
 import type { Drop, DropReason } from '../../../core/drop-reasons.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { asSideCopy, keptBySender, type OutgoingMessage } from '../../../core/message.js';
-import type { Delivery, Settlement, SettleReport } from '../../../core/queue-types.js';
+import type { Delivery, SettleReport } from '../../../core/queue-types.js';
 import { BrokerError } from '../../../core/errors.js';
 import { move, requireStored } from './move.js';
+import { requeue } from '../../../core/lease-ends.js';
 
 /** The delay before a message is delivered again after its dead letter could not be stored. */
 export const DEAD_LETTER_RETRY_MS = 20_000;
@@ -12,10 +13,10 @@ export const DEAD_LETTER_RETRY_MS = 20_000;
 export type Outcome =
   /** The destination has the messages, or they are not meant for it, as `report` then says. They are removed. */
   | { readonly kind: 'done'; readonly report?: SettleReport }
-  /** The attempt has no result. The messages are requeued, and the attempt counts if the destination may have seen them. */
+  /** The attempt has no result. The messages are requeued. */
   | {
       readonly kind: 'interrupted';
-      readonly isCounted: boolean;
+      readonly cause: 'unsent' | 'recalled' | 'unconfirmed';
       readonly delayMs?: number;
       readonly report?: SettleReport;
     }
@@ -58,8 +59,8 @@ export async function applyOutcome(
     return;
   }
   if (outcome.kind === 'interrupted') {
-    const { isCounted, delayMs, report } = outcome;
-    await broker.settle({ tokens: deliveries, settlement: requeue(isCounted, delayMs), report });
+    const { cause, delayMs, report } = outcome;
+    await broker.settle({ tokens: deliveries, settlement: requeue(cause, delayMs), report });
     return;
   }
   const { policy, report } = outcome;
@@ -67,7 +68,7 @@ export async function applyOutcome(
     const decision = policy?.(delivery) ?? { kind: 'retry' };
     const tokens = [delivery];
     if (decision.kind === 'retry') {
-      await broker.settle({ tokens, settlement: requeue(true, decision.delayMs), report });
+      await broker.settle({ tokens, settlement: requeue('failed', decision.delayMs), report });
     } else if (decision.kind === 'drop') {
       await applyOutcome(broker, tokens, dropOutcome(decision.dropReason, decision.reason), isAckDurable);
     } else await deadLetter(broker, delivery, decision);
@@ -79,9 +80,9 @@ export function dropOutcome(dropReason: DropReason, reason: string): Outcome {
   return { kind: 'done', report: { event: 'dropped', dropReason, reason } };
 }
 
-/** Returns messages to their old position, so that a message group keeps its order. */
-export function requeue(isCounted: boolean, delayMs?: number): Settlement {
-  return { kind: 'nack', to: 'origin', uncounted: !isCounted, ...(delayMs !== undefined && { delayMs }) };
+/** The outcome of an attempt that the broker has cut short. Its destination may have seen the messages if the request was `sent`. */
+export function abortedOutcome({ sent }: { readonly sent?: boolean | undefined }): Outcome {
+  return { kind: 'interrupted', cause: sent === true ? 'unconfirmed' : 'unsent' };
 }
 
 /** Stores the dead letter and removes the message in one step, so that a crash leaves exactly one of the two. */
@@ -103,7 +104,7 @@ async function deadLetter(
   } catch (error) {
     if (BrokerError.from(error).kind === 'lease-lost') return;
     decision.onRefused(error);
-    await broker.settle({ tokens: [delivery], settlement: requeue(false, DEAD_LETTER_RETRY_MS) });
+    await broker.settle({ tokens: [delivery], settlement: requeue('recalled', DEAD_LETTER_RETRY_MS) });
     return;
   }
   decision.onStored();

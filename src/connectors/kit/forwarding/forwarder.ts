@@ -4,13 +4,14 @@ import {
   type Placement,
   type RoutingTarget,
 } from '../../../core/ports/placement.js';
+import type { LeaseHolder } from '../../../core/reclaim-types.js';
 
 /** What a connector does on the leader's side. The bytes are in the connector's encoding: see `http.ts` and `grpc/records.ts`. */
 export interface ForwardedHandlers {
   /** Answers a request from another node. `signal` fires when that node cancels the request or disconnects. */
-  call(request: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
+  call(request: Uint8Array, signal: AbortSignal, caller: LeaseHolder): Promise<Uint8Array>;
   /** Serves a stream from another node, and resolves when it has finished with it. */
-  stream?(stream: NodeStream): Promise<void>;
+  stream?(stream: NodeStream, caller: LeaseHolder): Promise<void>;
   /** Called when this node may have gained or lost the leadership of a partition. */
   leadershipChanged(): void;
 }
@@ -33,8 +34,8 @@ export class Forwarder {
   constructor(placement: Placement, service: string, handlers: ForwardedHandlers) {
     this.#placement = placement;
     this.#service = service;
-    const call = (request: Uint8Array, signal: AbortSignal): Promise<Uint8Array> => {
-      const answer = handlers.call(request, signal).finally(() => this.#running.delete(answer));
+    const call = (request: Uint8Array, signal: AbortSignal, caller: LeaseHolder): Promise<Uint8Array> => {
+      const answer = handlers.call(request, signal, caller).finally(() => this.#running.delete(answer));
       this.#running.add(answer);
       return answer;
     };

@@ -3,6 +3,8 @@ import { BrokerError } from '../../../core/errors.js';
 import type { HttpExchange } from '../../../transport/http1/exchange.js';
 import { Pieces } from '../../../transport/http1/pieces.js';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
+import type { LeaseHolder } from '../../../core/reclaim-types.js';
+import { noteForwarded } from '../../../core/ports/forwarding-nodes.js';
 
 /** Set by the node that received the request, which has also authenticated it. */
 interface RequestContext {
@@ -51,10 +53,11 @@ export class ForwardedExchange {
   #onPeerGone: (() => void) | undefined;
   #answer: Buffer | undefined;
 
-  constructor(bytes: Uint8Array, cancelled: AbortSignal) {
+  constructor(bytes: Uint8Array, cancelled: AbortSignal, caller: LeaseHolder) {
     const { head, body } = unpack(bytes);
     const { method, url, headers, requestId, origin, connection, isRepeat } = head as RequestHead;
     this.forwarded = { requestId, origin, connection, isRepeat };
+    noteForwarded(connection, caller);
     this.method = method;
     this.url = url;
     this.body = body;

@@ -175,7 +175,7 @@ export class Inbox {
     if (error === undefined) return { kind: ownBrokerOf(this.#parts).holds(delivery) ? 'done' : 'settled' };
     if (error.kind === 'lease-lost') return { kind: 'settled' };
     this.#pause(error);
-    return { kind: 'interrupted', isCounted: false };
+    return { kind: 'interrupted', cause: 'unsent' };
   }
 
   /** Takes no more messages for a while, so that none overtakes those that return to the inbox. */

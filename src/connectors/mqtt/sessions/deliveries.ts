@@ -14,6 +14,8 @@ import type { Link } from './link.js';
 import { ownPacketId, SharedPacketIds } from './packet-ids.js';
 import type { Session } from './session.js';
 import { Source, type Pending, type SourceOptions } from './source.js';
+import { requeue } from '../../../core/lease-ends.js';
+import { causeOfClose } from '../../../transport/net/close-cause.js';
 
 /** How long a shared message waits for another member, when the one that got it cannot take it. */
 const OTHER_MEMBER_MS = 1000;
@@ -98,7 +100,7 @@ export class Deliveries {
     const side = source.options.subscription === undefined ? 0 : 1;
     const unsent = this.#waiting[side].filter((one) => one.source === source);
     this.#waiting[side] = this.#waiting[side].filter((one) => one.source !== source);
-    source.release(unsent, { uncounted: true }, 'the client left before the message was sent');
+    source.release(unsent, requeue('unsent'), 'the client left before the message was sent');
   }
 
   cancelAll(): void {
@@ -120,7 +122,7 @@ export class Deliveries {
     for (const source of new Set(unsettled.map((one) => one.source)))
       source.release(
         unsettled.filter((one) => one.source === source),
-        { uncounted: false },
+        requeue(causeOfClose(this.#link.describeConnection())),
         'the connection closed',
       );
   }
@@ -146,7 +148,7 @@ export class Deliveries {
   #refusePuback(pending: Pending): void {
     const reason = 'a publish before its PUBACK was not stored, and may have been its copy';
     this.#link.fail(new MqttError(REASON.serverBusy, `A message will be sent again, because ${reason}`));
-    pending.source.release([pending], { uncounted: false }, reason);
+    pending.source.release([pending], requeue('unconfirmed'), reason);
   }
 
   pubrec(packetId: number, reason: number): void {
@@ -215,7 +217,7 @@ export class Deliveries {
       },
       (error: unknown) => {
         this.#link.fail(error);
-        source.release([pending], { uncounted: false }, 'its PUBREC could not be stored');
+        source.release([pending], requeue('unconfirmed'), 'its PUBREC could not be stored');
       },
     );
   }
@@ -316,7 +318,7 @@ export class Deliveries {
     const { id, clientId } = delivery.message;
     const provenance = { source: delivery.channel, parentId: id };
     const moved = queuedCopy({ message: copy, clientId, id, provenance, now }, this.#session, copy);
-    const later = { uncounted: true, delayMs: OTHER_MEMBER_MS };
+    const later = requeue('unsent', OTHER_MEMBER_MS);
     this.#moving++;
     await this.#parts.queues.move(delivery, moved).then(
       () => source.onRemoved([pending]),
@@ -336,6 +338,6 @@ export class Deliveries {
     const reason = 'the access rules do not let the client read this topic';
     const { source } = pending;
     if (source.options.claims === undefined) this.#drop(pending, { dropReason: 'access-denied', reason });
-    else source.release([pending], { uncounted: true, delayMs: OTHER_MEMBER_MS }, reason);
+    else source.release([pending], requeue('unsent', OTHER_MEMBER_MS), reason);
   }
 }

@@ -13,6 +13,7 @@ import { copyOf, type Copy } from '../messages/message.js';
 import { optionsFor, type Subscription } from '../publishing/subscriber.js';
 import type { Qos } from '../wire/packets.js';
 import type { Claims } from './claims.js';
+import { requeue, type Nack } from '../../../core/lease-ends.js';
 
 /** A queue from which a connection gets messages. */
 export interface SourceOptions {
@@ -80,13 +81,9 @@ export class Source {
     this.#settle([pending], { kind: 'ack' }, { event: 'dropped', ...drop });
   }
 
-  /** An `uncounted` delivery was never sent, and must not get the DUP flag. */
-  release(
-    pendings: readonly Pending[],
-    how: { readonly uncounted: boolean; readonly delayMs?: number },
-    reason: string,
-  ): void {
-    this.#settle(pendings, { kind: 'nack', to: 'origin', ...how }, { reason });
+  /** The next delivery of an `unsent` message does not get the DUP flag. */
+  release(pendings: readonly Pending[], nack: Nack, reason: string): void {
+    this.#settle(pendings, nack, { reason });
   }
 
   /** For deliveries that have left the queue. */
@@ -118,7 +115,7 @@ export class Source {
       (error: unknown) => {
         this.#onError(error);
         if (settlement.kind === 'ack')
-          this.release(pendings, { uncounted: false }, 'its acknowledgement failed');
+          this.release(pendings, requeue('unconfirmed'), 'its acknowledgement failed');
       },
     );
   }

@@ -12,7 +12,7 @@ it('fails only the write of a batch whose lease has ended, and keeps the order o
     (await take(name)).map((one) => Buffer.from(one.message.body).toString());
   await broker.send([message('source', 'ended'), message('source', 'held')]);
   const [ended, held] = await take('source');
-  await broker.settle({ tokens: [ended!], settlement: { kind: 'nack', to: 'origin' } });
+  await broker.settle({ tokens: [ended!], settlement: { kind: 'nack', cause: 'failed', to: 'origin' } });
 
   const writer = new Writer(broker, undefined as never, () => undefined);
   const outcomes = await Promise.allSettled([

@@ -8,11 +8,15 @@ import { NATIVE_LIMITS } from '../limits.js';
 import { requeueUnsettled } from '../queues/requeue.js';
 import { encode, fromNative } from './messages.js';
 import { endReceiver, type Peer } from './peer.js';
+import { requeue } from '../../../core/lease-ends.js';
+import { causeOfClose } from '../../../transport/net/close-cause.js';
 
 const RECEIVE = { messagesMax: 256, bytesMax: 1024 * 1024, waitMs: 60_000 } as const;
 const ACK: Settlement = { kind: 'ack' };
-const REQUEUE: Settlement = { kind: 'nack', to: 'tail' };
-const PUT_BACK: Settlement = { kind: 'nack', to: 'origin', uncounted: true };
+const REQUEUE: Settlement = { kind: 'nack', to: 'tail', cause: 'returned', counting: 'every-return' };
+/** The client has accepted the message too late. */
+const TOO_LATE: Settlement = { kind: 'nack', to: 'tail', cause: 'unconfirmed' };
+const PUT_BACK: Settlement = requeue('unsent');
 
 /** A link on which the client receives from a queue. A delivery stays with the link until it is settled or the link ends. */
 export class QueueLink {
@@ -39,11 +43,7 @@ export class QueueLink {
         flow: () => this.#onFlow(),
         disposition: (delivery, state) => this.#onDisposition(delivery, state),
         abandoned: (deliveries) => {
-          if (!this.#isSettled)
-            requeueUnsettled(
-              peer.service,
-              deliveries.map(({ context }) => context),
-            );
+          if (!this.#isSettled) this.#abandon(deliveries);
         },
       },
     );
@@ -66,7 +66,8 @@ export class QueueLink {
     if (this.#isPumping) return;
     this.#isPumping = true;
     const pumping = this.#pump(sender).catch((caught: unknown) => {
-      if (caught instanceof InjectedFault) requeueUnsettled(this.#peer.service, caught.deliveries);
+      if (caught instanceof InjectedFault)
+        requeueUnsettled(this.#peer.service, caught.deliveries, 'unconfirmed');
       if (!this.#link.isEnded) endReceiver(this.#peer, this.#link, caught);
     });
     this.#peer.service.sessions.supervise(pumping);
@@ -126,12 +127,20 @@ export class QueueLink {
     const isRemoved = state === undefined || state.kind === 'accepted' || state.kind === 'rejected';
     const { consuming, config } = this.#peer;
     // Once the connection closes, a copy that the client has sent on another may no longer be stored.
-    this.#settle(delivery.context, isRemoved && consuming.phase !== 'closing' ? ACK : REQUEUE);
+    this.#settle(delivery.context, !isRemoved ? REQUEUE : consuming.phase === 'closing' ? TOO_LATE : ACK);
     consuming.hasSettled = true;
     this.#peer.service.counters.messages_settled++;
     delivery.settle(state);
     if (this.#unsettled === config.maxUnsettledPerLink) queueMicrotask(() => this.#onFlow());
     this.#countUnsettled(-1);
+  }
+
+  #abandon(deliveries: readonly OutgoingDelivery<LeaseToken>[]): void {
+    const { service, metadata } = this.#peer;
+    const sent = deliveries.flatMap(({ isSent, context }) => (isSent ? context : []));
+    const unsent = deliveries.flatMap(({ isSent, context }) => (isSent ? [] : context));
+    requeueUnsettled(service, unsent, 'unsent');
+    requeueUnsettled(service, sent, causeOfClose(metadata.connection?.()));
   }
 
   #countUnsettled(change: number): void {
@@ -154,7 +163,7 @@ export class QueueLink {
         () => undefined,
         (caught: unknown) => {
           // These leases never expire, so a settlement that has failed must release them.
-          requeueUnsettled(service, tokens);
+          requeueUnsettled(service, tokens, 'unconfirmed');
           endReceiver(this.#peer, this.#link, caught);
         },
       );

@@ -23,6 +23,7 @@ import { Transaction } from '../queues/transaction.js';
 import { takingFrom } from '../../../transport/net/consumer-connection.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import { NATIVE_RIGHTS } from '../rights.js';
+import { causeOfClose } from '../../../transport/net/close-cause.js';
 
 type Call = BidiCall<QueuesDownstreamRequest, QueuesDownstreamResponse>;
 
@@ -129,8 +130,8 @@ class DownstreamSession {
       // Wait until the client has read earlier responses before receiving more for it.
       if (!(await this.#writer.ready())) return;
       const deliveries = await this.#receive(request, wait.signal);
-      if (this.#isOver) this.#requeue(deliveries, request.autoAck);
-      else this.#writer.write({ ...head, ...this.#opened(id, request, deliveries) });
+      if (!this.#isOver) this.#writer.write({ ...head, ...this.#opened(id, request, deliveries) });
+      else if (!request.autoAck) requeueUnsettled(this.#service, deliveries, 'unsent');
     } catch (caught) {
       if (dropsConnection(caught)) this.#failSoon(caught);
       else this.#writer.write({ ...head, isError: true, error: nativeText(caught) });
@@ -232,7 +233,8 @@ class DownstreamSession {
     else {
       const transaction = this.#transactions.get(request.refTransactionId);
       this.#transactions.delete(request.refTransactionId);
-      if (transaction !== undefined) this.#requeue(transaction.take().deliveries, false);
+      if (transaction !== undefined)
+        requeueUnsettled(this.#service, transaction.take().deliveries, 'disconnected');
     }
     this.#endWhenDone();
   }
@@ -267,12 +269,7 @@ class DownstreamSession {
   #release(): void {
     const held = [...this.#transactions.values()].flatMap((transaction) => transaction.take().deliveries);
     this.#transactions.clear();
-    this.#requeue(held, false);
-  }
-
-  #requeue(deliveries: readonly Delivery[], isRemoved: boolean): void {
-    if (deliveries.length === 0 || isRemoved) return;
-    requeueUnsettled(this.#service, deliveries);
+    requeueUnsettled(this.#service, held, causeOfClose(this.#call.metadata.connection?.()));
   }
 
   #endWhenDone(): void {

@@ -25,6 +25,7 @@ import { reportRefused } from '../refused-sends.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import { move, requireStored } from '../../kit/delivery/move.js';
 import { NATIVE_RIGHTS } from '../rights.js';
+import { causeOfClose } from '../../../transport/net/close-cause.js';
 
 type Call = BidiCall<StreamQueueMessagesRequest, StreamQueueMessagesResponse>;
 
@@ -91,7 +92,11 @@ class StreamSession {
         this.#settling = this.#settle(request, { kind: 'ack' }, TEXTS.ackFailed);
         return;
       case StreamRequestType.rejectMessage:
-        this.#settling = this.#settle(request, { kind: 'nack', to: 'tail' }, TEXTS.ackFailed);
+        this.#settling = this.#settle(
+          request,
+          { kind: 'nack', to: 'tail', cause: 'failed' },
+          TEXTS.ackFailed,
+        );
         return;
       case StreamRequestType.modifyVisibility:
         void this.#modifyVisibility(request);
@@ -149,7 +154,7 @@ class StreamSession {
       if (delivery === undefined) {
         if (!this.#isEnded) this.#refuse(request, TEXTS.noNewMessage);
         this.#end(() => this.#writer.end());
-      } else if (this.#isEnded) requeueUnsettled(this.#service, [delivery]);
+      } else if (this.#isEnded) requeueUnsettled(this.#service, [delivery], 'unsent');
       else this.#hold(request, delivery, visibilityMs);
     } catch (caught) {
       this.#wait = undefined;
@@ -269,13 +274,17 @@ class StreamSession {
 
   #putBack(held: Held): void {
     if (this.#isEnded) {
-      requeueUnsettled(this.#service, [held.delivery]);
+      this.#requeue(held);
       return;
     }
     this.#held = held;
     held.timer = this.#startTimer(
       Math.max(0, (held.delivery.leaseEndsAt ?? 0) - afterJump(this.#service.clock)),
     );
+  }
+
+  #requeue({ delivery }: Held): void {
+    requeueUnsettled(this.#service, [delivery], causeOfClose(this.#call.metadata.connection?.()));
   }
 
   #answer(request: StreamQueueMessagesRequest, answer: StreamQueueMessagesResponse): void {
@@ -292,7 +301,7 @@ class StreamSession {
     this.#isEnded = true;
     this.#wait?.abort();
     const held = this.#takeHeld();
-    if (held !== undefined) requeueUnsettled(this.#service, [held.delivery]);
+    if (held !== undefined) this.#requeue(held);
     close();
   }
 

@@ -75,7 +75,7 @@ function settlementOf(verb: Verb, to: { readonly channel: string; readonly delay
     case 'ack':
       return { kind: 'ack' };
     case 'nack':
-      return { kind: 'nack', to: 'tail', ...(to.delayMs > 0 && { delayMs: to.delayMs }) };
+      return { kind: 'nack', to: 'tail', cause: 'failed', ...(to.delayMs > 0 && { delayMs: to.delayMs }) };
     case 'requeue':
       return { kind: 'move', channel: to.channel as ChannelName };
   }

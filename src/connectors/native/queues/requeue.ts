@@ -1,13 +1,17 @@
 import type { LeaseToken } from '../../../core/queue-types.js';
 import { nativeText } from '../errors.js';
 import type { NativeService } from '../service.js';
+import type { PlainCause } from '../../../core/lease-ends.js';
 
-/** Requeues a stream's unsettled messages in the background. Their deliveries count. */
+/** Requeues a stream's unsettled messages in the background. Those that were never sent keep their places. */
 export function requeueUnsettled(
   { ownBroker, log, sessions }: NativeService,
   tokens: readonly LeaseToken[],
+  cause: PlainCause,
 ): void {
-  const requeued = ownBroker.settle({ tokens, settlement: { kind: 'nack', to: 'tail' } });
+  if (tokens.length === 0) return;
+  const to = cause === 'unsent' ? 'origin' : 'tail';
+  const requeued = ownBroker.settle({ tokens, settlement: { kind: 'nack', to, cause } });
   const warn = (caught: unknown): void =>
     log.warn('Failed to requeue the messages of a closed stream', {
       messages: tokens.length,

@@ -10,7 +10,7 @@ import type { Endpoint } from './endpoint.js';
 import { LockTokens } from './lock-tokens.js';
 import { lockedUntilOf, present } from './present.js';
 import type { SessionLock } from './session-lock.js';
-import { RELEASE } from './settlement.js';
+import { requeue } from '../../../core/lease-ends.js';
 
 const RECEIVE = { messagesMax: 500, bytesMax: 512 * 1024, waitMs: 20_000 } as const;
 /** A partition that is changing its leader ends waits early, and must not be asked again at once. */
@@ -83,7 +83,7 @@ export class Receiver {
       abandoned: (deliveries) =>
         this.#settle(
           deliveries.filter((one) => !one.isSent).map((one) => one.context),
-          RELEASE,
+          requeue('unsent'),
         ),
     });
     receivers.set(this, this.#endpoint.channel);
@@ -181,7 +181,7 @@ export class Receiver {
       if (sent !== undefined) this.#open.add(sent);
     }
     this.#peer.shared.counters.delivered_messages_total += count;
-    this.#settle(deliveries.slice(count), RELEASE);
+    this.#settle(deliveries.slice(count), requeue('unsent'));
     this.#deleteWritten();
     if (this.#open.size > UNSETTLED_MAX) this.#forgetOldest();
   }
@@ -218,7 +218,7 @@ export class Receiver {
   }
 
   #fail(caught: unknown): void {
-    if (caught instanceof InjectedFault && this.#deletes) this.#settle(caught.deliveries, RELEASE);
+    if (caught instanceof InjectedFault && this.#deletes) this.#settle(caught.deliveries, requeue('unsent'));
     // The JavaScript SDK ends its session after a detach, and waits for ever if the connection closes before the reply.
     if (this.#peer.isStopping) this.#sender?.finishDrain();
     else if (isKind(caught, 'draining')) this.#peer.drain();

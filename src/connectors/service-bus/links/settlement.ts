@@ -8,6 +8,7 @@ import { ServiceBusMessage } from '../messages/message.js';
 import { isKind, notAllowed } from '../session/refusals.js';
 import type { Shared } from '../shared.js';
 import type { Endpoint } from './endpoint.js';
+import { requeue } from '../../../core/lease-ends.js';
 
 /** The properties that a message may have after a settlement has changed them: twice those of a send. */
 const CHANGED_PROPERTY_BYTES_MAX = 128 * 1024;
@@ -20,8 +21,13 @@ export interface Disposition {
 
 export const COMPLETE: Disposition = { outcome: 'ack', properties: NO_FIELDS };
 
-/** Returns a message that the application has not seen, without counting the delivery. */
-export const RELEASE: Settlement = { kind: 'nack', to: 'origin', uncounted: true };
+/** An SDK releases the messages that it has prefetched and not passed to the application. */
+export const RELEASE: Settlement = {
+  kind: 'nack',
+  to: 'origin',
+  cause: 'returned',
+  counting: 'only-failures',
+};
 
 const COUNTERS = {
   ack: 'completed_messages_total',
@@ -69,7 +75,7 @@ export async function underLock<T>(endpoint: Pick<Endpoint, 'hasSessions'>, work
 /** Undefined for a disposition that needs a commit. */
 export function plainSettlementOf({ outcome, properties }: Disposition): Settlement | undefined {
   if (outcome === 'ack') return { kind: 'ack' };
-  return outcome === 'nack' && properties.size === 0 ? { kind: 'nack', to: 'origin' } : undefined;
+  return outcome === 'nack' && properties.size === 0 ? requeue('failed') : undefined;
 }
 
 /** Reads the locked message, and throws if its lock has ended. The commit checks the lock again. */
@@ -84,7 +90,8 @@ export async function prepareSettlement(
   const select = { state: 'in-flight', after: token.sequence - 1, upTo: token.sequence } as const;
   const [held] = (await client.broker.browse({ channel, select, max: 1, maxBytes: 1 })).messages;
   if (held?.attempt !== token.attempt) throw lockLost(endpoint);
-  if (properties.size === 0 || outcome === 'ack') return { token, outcome };
+  const settled = outcome === 'nack' ? ({ token, outcome, cause: 'failed' } as const) : { token, outcome };
+  if (properties.size === 0 || outcome === 'ack') return settled;
   const changed = ServiceBusMessage.fromStored(held.message, held.channel).with({
     applicationProperties: properties,
   });
@@ -97,8 +104,7 @@ export async function prepareSettlement(
   const reason =
     outcome === 'reject' ? as.text(properties.get(DEAD_LETTER_REASON))?.slice(0, 200) : undefined;
   return {
-    token,
-    outcome,
+    ...settled,
     replacement: { ...changed.content, clientId, note, policy, priority },
     report: { reason },
   };

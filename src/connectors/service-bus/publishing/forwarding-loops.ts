@@ -71,7 +71,7 @@ function startLoop(
     }),
     deliver: async (delivery) => {
       const entity = findEntity(broker.registry, key);
-      if (entity?.id !== id || !forwards(entity, channel)) return { kind: 'interrupted', isCounted: false };
+      if (entity?.id !== id || !forwards(entity, channel)) return { kind: 'interrupted', cause: 'unsent' };
       await forwarder.forward(entity, channel, delivery);
       return { kind: 'settled' };
     },

@@ -2,19 +2,31 @@
 import type {
   GiveUpCause,
   WindowEvent,
+  WindowOutcome,
   WindowRefusal,
+  WindowRelease,
   WindowRules,
   WindowRun,
   WindowSettlement,
   WindowSettleRequest,
 } from '../../window-types.js';
 import { doneRun, resized, type Window } from './window.js';
+import { counts, type LeaseEnd } from '../../lease-ends.js';
 
 /** A leased run, and what happens to it. */
 export interface Ending {
   readonly run: WindowRun;
-  readonly kind: Exclude<WindowEvent['kind'], 'deliver' | 'dead-letter'>;
+  readonly kind: 'accept' | 'skip' | 'reject' | 'renew' | 'arrived' | LeaseEnd;
 }
+
+const KIND_OF_OUTCOME: Readonly<Record<WindowOutcome, Ending['kind']>> = {
+  accept: 'accept',
+  skip: 'skip',
+  reject: 'reject',
+  renew: 'renew',
+  release: { cause: 'returned', counting: 'every-return' },
+  interrupt: { cause: 'interrupted' },
+};
 
 /** Offsets before the window are finished, so they are passed over. Any other must be leased to the holder. */
 export function checkSettlements(
@@ -22,11 +34,9 @@ export function checkSettlements(
   { holder, node, settlements }: WindowSettleRequest,
   { mayRenew }: WindowRules,
 ): Ending[] | WindowRefusal {
-  if (typeof settlements === 'string') {
-    const kind = settlements === 'release' ? 'abandon' : settlements;
-    return window.runs
-      .filter(({ lease }) => lease?.holder === holder && lease.node === node)
-      .map((run) => ({ run, kind }));
+  if ('fetches' in settlements) {
+    const held = window.runs.filter(({ lease }) => lease?.holder === holder && lease.node === node);
+    return held.flatMap((run) => releaseOf(run, settlements));
   }
   const endings: Ending[] = [];
   for (const settlement of settlements) {
@@ -43,36 +53,54 @@ export function checkSettlements(
   return endings;
 }
 
+function releaseOf(run: WindowRun, { fetches, rest }: WindowRelease): Ending | [] {
+  const { fetch = 0, isUnconfirmed } = run.lease ?? {};
+  const kind =
+    fetches.find((one) => one.fetch === fetch)?.end ?? (fetch <= (rest?.upTo ?? -1) ? rest?.end : undefined);
+  return kind === undefined || (kind === 'arrived' && isUnconfirmed !== true) ? [] : { run, kind };
+}
+
 function* splitByOutcome(run: WindowRun, { first: base, outcomes }: WindowSettlement): Generator<Ending> {
   const isUniform = outcomes.length === 1;
   for (let { first } = run; first < run.end;) {
-    const kind = outcomes[isUniform ? 0 : first - base] as Ending['kind'];
+    const outcome = outcomes[isUniform ? 0 : first - base] as WindowOutcome;
     let end = isUniform ? run.end : first + 1;
-    while (end < run.end && outcomes[end - base] === kind) end++;
-    yield { run: resized(run, first, end), kind };
+    while (end < run.end && outcomes[end - base] === outcome) end++;
+    yield { run: resized(run, first, end), kind: KIND_OF_OUTCOME[outcome] };
     first = end;
   }
 }
 
-export function giveUpCauseOf(
-  { run, kind }: Ending,
-  { deliveryLimit }: WindowRules,
-): GiveUpCause | undefined {
-  if (kind === 'reject') return 'rejected';
-  const isCounted = kind === 'release' || kind === 'abandon' || kind === 'expire';
-  return isCounted && run.deliveries >= deliveryLimit ? 'delivery-limit' : undefined;
+function isCounted(run: WindowRun, end: LeaseEnd, { deliveryLimit }: WindowRules): boolean {
+  return counts(end, run.deliveries >= deliveryLimit);
 }
 
-export function interrupted(run: WindowRun): WindowRun {
+export function giveUpCauseOf({ run, kind }: Ending, rules: WindowRules): GiveUpCause | undefined {
+  if (typeof kind === 'string') return kind === 'reject' ? 'rejected' : undefined;
+  return run.deliveries >= rules.deliveryLimit && isCounted(run, kind, rules) ? 'delivery-limit' : undefined;
+}
+
+/** Undefined for an ending that traces do not show. */
+export function eventKindOf({ run, kind }: Ending, rules: WindowRules): WindowEvent['kind'] | undefined {
+  if (typeof kind === 'string') return kind === 'arrived' ? undefined : kind;
+  if (!isCounted(run, kind, rules)) return 'interrupt';
+  if (kind.cause === 'unconfirmed') return 'unconfirmed';
+  return kind.cause === 'expired' ? 'expire' : kind.cause === 'disconnected' ? 'abandon' : 'release';
+}
+
+/** The run after a lease that did not count. */
+export function uncounted(run: WindowRun): WindowRun {
   return { ...run, state: 'ready', deliveries: run.deliveries - 1, lease: undefined };
 }
 
 export function runAfter(ending: Ending, rules: WindowRules, now: number): WindowRun {
   const { run, kind } = ending;
-  if (kind === 'interrupt') return interrupted(run);
+  if (typeof kind !== 'string' && !isCounted(run, kind, rules)) return uncounted(run);
+  if (kind === 'arrived' && run.lease !== undefined)
+    return { ...run, lease: { ...run.lease, isUnconfirmed: undefined } };
   if (kind === 'renew' && run.lease !== undefined) {
-    const { holder, node } = run.lease;
-    return { ...run, lease: { holder, node, durationMs: rules.leaseMs, endsAt: now + rules.leaseMs } };
+    const { holder, node, fetch } = run.lease;
+    return { ...run, lease: { holder, node, fetch, durationMs: rules.leaseMs, endsAt: now + rules.leaseMs } };
   }
   const cause = giveUpCauseOf(ending, rules);
   if (kind === 'accept' || kind === 'skip' || (cause !== undefined && !rules.hasDeadLetters))

@@ -5,13 +5,20 @@ import type { WindowHooks } from '../../message.js';
 import { notLeader } from '../../ports/leadership.js';
 import type { EntryWriter } from '../../records/entry-writer.js';
 import { RecordType } from '../../records/records.js';
-import type { WindowEvent, WindowLeaseRequest, WindowRules, WindowRun } from '../../window-types.js';
+import type {
+  WindowEvent,
+  WindowLease,
+  WindowLeaseRequest,
+  WindowRules,
+  WindowRun,
+} from '../../window-types.js';
 import { readPage } from '../batches/batch-reads.js';
 import type { BatchLog } from '../event-log.js';
 import { storeDeadLetters, type DeadLetterParts, type DeadLetterSource } from './dead-letters.js';
-import { giveUpCauseOf, interrupted, runAfter, type Ending } from './endings.js';
+import { eventKindOf, giveUpCauseOf, runAfter, uncounted, type Ending } from './endings.js';
 import { reachOf, select } from './selection.js';
 import { awaitsDeadLetter, cutRuns, doneRun, type Window, type WindowChange } from './window.js';
+import type { PlainCause } from '../../lease-ends.js';
 
 /** How often a window repeats work that has failed, and checks that its holders' nodes are still in the cluster. */
 const POLL_MS = 500;
@@ -32,6 +39,12 @@ export function writeWindow(w: EntryWriter, log: BatchLog, name: string, change:
   w.text(JSON.stringify(change));
 }
 
+/** Marks the lease of a last delivery. A node of 0.7.0 names no fetch, and would never confirm it. */
+function awaitingConfirmation(run: WindowRun, { deliveryLimit }: WindowRules): WindowRun {
+  if (run.lease?.fetch === undefined || run.deliveries < deliveryLimit) return run;
+  return { ...run, lease: { ...run.lease, isUnconfirmed: true } };
+}
+
 /** A window on its leader. As in a queue, leases and settlements take effect at once, and their records follow in the deferred batch. */
 export class ServedWindow implements DeadLetterSource {
   readonly log: BatchLog;
@@ -40,6 +53,8 @@ export class ServedWindow implements DeadLetterSource {
   isClosed = false;
   /** The current attempt to store its dead letters. It never rejects. */
   deadLettering: Promise<void> | undefined;
+  /** The requests whose leases have yet to be stored, and so cannot have been answered. */
+  readonly unanswered = new Set<WindowLeaseRequest>();
   readonly #parts: WindowParts;
   #lastLease: Promise<unknown> = Promise.resolve();
   #timer: { readonly handle: number; readonly at: number } | undefined;
@@ -82,7 +97,7 @@ export class ServedWindow implements DeadLetterSource {
     const runs = this.state.runs.flatMap((run): WindowRun | [] => {
       const { lease } = run;
       if (lease === undefined) return [];
-      if (!keepsLeases || lease.node === undefined) return interrupted(run);
+      if (!keepsLeases || lease.node === undefined) return uncounted(run);
       return { ...run, lease: { ...lease, endsAt: now + lease.durationMs, isInherited: true } };
     });
     this.change(runs);
@@ -100,7 +115,7 @@ export class ServedWindow implements DeadLetterSource {
   async #lease(request: WindowLeaseRequest): Promise<LeasedBatches> {
     const { core } = this.#parts;
     const { state, log, rules } = this;
-    const { channel, holder, node, connection, maxBytes, atLeastOne } = request;
+    const { channel, holder, node, fetch, connection, maxBytes, atLeastOne } = request;
     if (!this.#isServing()) return NOTHING_LEASED;
     this.#passDeleted();
     if (!this.canLease) return NOTHING_LEASED;
@@ -115,8 +130,14 @@ export class ServedWindow implements DeadLetterSource {
       committedOnly: rules.committedOnly,
     });
     if (!this.#isServing()) return NOTHING_LEASED;
-    const lease = { holder, node, durationMs: rules.leaseMs, endsAt: afterJump(core.clock) + rules.leaseMs };
-    const runs = select(state, { from, page }, demand, lease);
+    const lease = {
+      holder,
+      node,
+      fetch,
+      durationMs: rules.leaseMs,
+      endsAt: afterJump(core.clock) + rules.leaseMs,
+    };
+    const runs = select(state, { from, page }, demand, lease).map((run) => awaitingConfirmation(run, rules));
     const leased = runs.filter((run) => run.lease !== undefined);
     this.change(runs);
     if (leased.length === 0) return NOTHING_LEASED;
@@ -147,11 +168,12 @@ export class ServedWindow implements DeadLetterSource {
   endLeases(endings: readonly Ending[]): void {
     const { clock, events } = this.#parts.core;
     const { rules } = this;
-    const happened = endings.map((ending): WindowEvent => {
+    const happened = endings.flatMap((ending): WindowEvent | [] => {
+      const kind = eventKindOf(ending, rules);
       const { first, end, deliveries, lease } = ending.run;
       const cause = rules.hasDeadLetters ? undefined : giveUpCauseOf(ending, rules);
       if (cause !== undefined) events.countDrops(cause, end - first);
-      return { first, end, deliveries, kind: ending.kind, holder: lease?.holder, cause };
+      return kind === undefined ? [] : { first, end, deliveries, kind, holder: lease?.holder, cause };
     });
     this.report(() => happened);
     this.change(endings.map((ending) => runAfter(ending, rules, afterJump(clock))));
@@ -216,14 +238,26 @@ export class ServedWindow implements DeadLetterSource {
     const now = core.clock.now();
     const isPaused = !core.leadership.held || admission.draining || this.#loadedHooks === undefined;
     const endings = this.state.runs.flatMap((run): Ending | [] => {
-      const { node, endsAt = Infinity, isInherited = false } = run.lease ?? {};
-      if (node !== undefined && core.peerPartitions?.hasNode?.(node) === false)
-        return { run, kind: 'interrupt' };
-      return endsAt > now ? [] : { run, kind: isInherited ? 'interrupt' : 'expire' };
+      const cause = run.lease && this.#causeOfEnd(run.lease, now);
+      return cause === undefined ? [] : { run, kind: { cause } };
     });
     this.#timer = undefined;
     if (!isPaused) this.endLeases(endings);
     this.#schedule(isPaused);
+  }
+
+  /** Undefined for a lease that goes on. */
+  #causeOfEnd(
+    { holder, node, fetch, endsAt, isInherited, isUnconfirmed }: WindowLease,
+    now: number,
+  ): PlainCause | undefined {
+    if (node !== undefined && this.#parts.core.peerPartitions?.hasNode?.(node) === false)
+      return 'interrupted';
+    if (endsAt > now) return undefined;
+    if (isInherited === true) return 'interrupted';
+    for (const one of this.unanswered)
+      if (one.holder === holder && one.node === node && one.fetch === fetch) return 'unsent';
+    return isUnconfirmed === true ? 'unconfirmed' : 'expired';
   }
 
   #cancelTimer(): void {

@@ -45,10 +45,12 @@ export class WindowService {
 
   async lease(log: BatchLog, request: WindowLeaseRequest): Promise<LeasedBatches | undefined> {
     this.#parts.admission.checkChange(false);
-    const leased = await this.#find(log, request.window)?.lease(request);
+    const window = this.#find(log, request.window);
+    const leased = await window?.lease(request);
+    if (request.node === undefined || leased === undefined || leased.ranges.length === 0) return leased;
     // The next leader knows a lease only from the journal.
-    if (request.node !== undefined && leased !== undefined && leased.ranges.length > 0)
-      await this.#stored({});
+    window?.unanswered.add(request);
+    await this.#stored({}).finally(() => window?.unanswered.delete(request));
     return leased;
   }
 
@@ -57,7 +59,7 @@ export class WindowService {
     if (window === undefined) return 'no-window';
     const endings = checkSettlements(window.state, request, window.rules);
     if (typeof endings === 'string') return endings;
-    if (endings.length === 0 && typeof request.settlements === 'string') return undefined;
+    if (endings.length === 0 && 'fetches' in request.settlements) return undefined;
     window.endLeases(endings);
     await this.#stored(request);
     if (endings.some(({ kind }) => kind !== 'accept')) await window.deadLettering;

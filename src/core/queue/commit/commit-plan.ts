@@ -19,6 +19,7 @@ import type { Channels } from '../state/channels.js';
 import type { Queue } from '../state/grouped-queue.js';
 import { State } from '../state/message-table.js';
 import { SequenceIndex } from '../state/sequence-index.js';
+import { counts } from '../../lease-ends.js';
 
 export interface PlannedMessage {
   readonly queue: Queue;
@@ -122,8 +123,9 @@ export class CommitPlanner {
     const { outcome, replacement } = given;
     const message = this.#messageIn(slot);
     const { queue, sequence } = message;
-    const uncounted = outcome === 'nack' && given.uncounted === true;
-    const isSpent = outcome !== 'ack' && !uncounted && this.#parts.deadLetters.overLimit(queue, slot);
+    const isLast = outcome !== 'ack' && this.#parts.deadLetters.overLimit(queue, slot);
+    const uncounted = given.outcome === 'nack' && !counts(given, isLast);
+    const isSpent = isLast && !uncounted;
     const death = outcome === 'reject' ? 'rejected' : isSpent ? 'max-receives' : undefined;
     const isReplaced = replacement !== undefined && outcome !== 'ack';
     return {
@@ -131,13 +133,13 @@ export class CommitPlanner {
       given,
       content: isReplaced ? encoded(queue, { ...replacement, channel: queue.name }, sequence) : undefined,
       death,
-      delayedTo: this.#delayEnd(message, given, death),
+      delayedTo: this.#delayEnd({ ...message, uncounted }, given, death),
       uncounted,
     };
   }
 
   #delayEnd(
-    { queue, slot }: PlannedMessage,
+    { queue, slot, uncounted }: PlannedMessage & Pick<PlannedSettlement, 'uncounted'>,
     given: CommittedSettlement,
     death: DeadLetterReason | undefined,
   ): number {
@@ -145,8 +147,10 @@ export class CommitPlanner {
     if (death !== undefined) return heldUntil({ reason: death, at: clock.now() });
     if (given.outcome === 'park' || queues.isParked(slot)) return PARKED;
     const { backoff } = queue.groupedQueue.settings;
-    const backsOff = backoff !== undefined && given.uncounted !== true;
-    const delayMs = given.delayMs ?? (backsOff ? backoffMs(backoff, queues.table.receives(slot)) : 0);
+    const backsOff = backoff !== undefined && !uncounted;
+    const delayMs =
+      (given.outcome === 'nack' ? given.delayMs : undefined) ??
+      (backsOff ? backoffMs(backoff, queues.table.receives(slot)) : 0);
     return delayMs > 0 ? clock.now() + delayMs : 0;
   }
 

@@ -174,7 +174,7 @@ describe('bodies that have to be read', () => {
     });
     consumer.grant(1);
     consumer.grant(-1);
-    void broker.settle({ tokens, settlement: { kind: 'nack', to: 'origin' } });
+    void broker.settle({ tokens, settlement: { kind: 'nack', cause: 'failed', to: 'origin' } });
     consumer.grant(2);
     await expect.poll(() => got).toEqual(['1', '2']);
   });

@@ -223,7 +223,7 @@ describe('early deliveries, which are dispatched before they are durable', () =>
   it('are not redelivered when leadership was lost before they became durable', async () => {
     await consume();
     void send('a').catch(() => undefined);
-    const settled = settle({ kind: 'nack', to: 'origin' });
+    const settled = settle({ kind: 'nack', cause: 'failed', to: 'origin' });
     const refused = expect(settled).rejects.toMatchObject({ kind: 'unavailable' });
     leadership.held = false;
     await commit();
@@ -274,8 +274,8 @@ describe('early deliveries, which are dispatched before they are durable', () =>
   });
 
   it.each<[string, Settlement, ChannelName]>([
-    ['requeued', { kind: 'nack', to: 'origin' }, channel],
-    ['requeued to the tail', { kind: 'nack', to: 'tail' }, channel],
+    ['requeued', { kind: 'nack', cause: 'failed', to: 'origin' }, channel],
+    ['requeued to the tail', { kind: 'nack', cause: 'failed', to: 'tail' }, channel],
     ['moved', { kind: 'move', channel: other }, other],
   ])('reach nobody else before they are durable when they are %s', async (_, settlement, where) => {
     const consumer = await consume();
@@ -363,7 +363,7 @@ describe('early deliveries, which are dispatched before they are durable', () =>
     clock.advance(1000);
     await commit();
     await Promise.all(sent);
-    await settle({ kind: 'nack', to: 'origin' }, got[1]);
+    await settle({ kind: 'nack', cause: 'failed', to: 'origin' }, got[1]);
     expect(got.map(text)).toEqual(['first', 'second', 'second']);
     await restart();
     expect((await receive()).map(text)).toEqual(['second']);
@@ -396,7 +396,7 @@ describe('early deliveries, which are dispatched before they are durable', () =>
   it('fail a waiting requeue when the leadership is lost and they are never stored', async () => {
     await consume();
     void send('a').catch(() => undefined);
-    const settled = settle({ kind: 'nack', to: 'origin' });
+    const settled = settle({ kind: 'nack', cause: 'failed', to: 'origin' });
     const refused = expect(settled).rejects.toMatchObject({ kind: 'unavailable' });
     leadership.held = false;
     faults.failNextGroup = new BrokerError('unavailable', 'fenced');
@@ -478,7 +478,7 @@ describe('early deliveries, which are dispatched before they are durable', () =>
     await first;
     expect(await purged).toEqual({ ready: 0, delayed: 0, inFlight: 1 });
     const second = send('b');
-    const nacked = settle({ kind: 'nack', to: 'origin' }, got[1]);
+    const nacked = settle({ kind: 'nack', cause: 'failed', to: 'origin' }, got[1]);
     const deleted = broker.change([{ do: 'delete-queue', channel }]);
     faults.holdCommits = false;
     await commit();
@@ -493,7 +493,7 @@ describe('early deliveries, which are dispatched before they are durable', () =>
     await broker.change([{ do: 'create-queue', channel: memory, settings: { durable: false } }]);
     await consume({ channel: memory });
     expect(await send('a', early, memory)).toMatchObject([{ ok: true }]);
-    expect((await settle({ kind: 'nack', to: 'origin' })).refused).toEqual([]);
+    expect((await settle({ kind: 'nack', cause: 'failed', to: 'origin' })).refused).toEqual([]);
     expect(got.map(text)).toEqual(['a', 'a']);
   });
 

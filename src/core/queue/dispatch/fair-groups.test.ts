@@ -46,7 +46,7 @@ async function texts(count: number): Promise<readonly string[]> {
 }
 
 const settle = (tokens: readonly Delivery[], kind: 'ack' | 'nack'): Promise<unknown> =>
-  broker.settle({ tokens, settlement: kind === 'ack' ? { kind } : { kind, to: 'tail' } });
+  broker.settle({ tokens, settlement: kind === 'ack' ? { kind } : { kind, to: 'tail', cause: 'failed' } });
 
 describe('fair message groups', () => {
   it('dispatch the requested number of messages round-robin', async () => {

@@ -94,7 +94,7 @@ describe('a durable acknowledgement in an ordered group', () => {
 
   it('tells a repeated acknowledgement from one whose message is still there', async () => {
     const { broker, tokens, ack } = await rig('a1', 'a2');
-    await broker.settle({ tokens, settlement: { kind: 'nack', to: 'origin' } });
+    await broker.settle({ tokens, settlement: { kind: 'nack', cause: 'failed', to: 'origin' } });
     expect(await ack()).toEqual({ refused: [0], kept: [0] });
     const second = await receive(broker);
     expect(await ack()).toEqual({ refused: [0], kept: [0] });

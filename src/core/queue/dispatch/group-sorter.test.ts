@@ -119,6 +119,6 @@ it('keeps a message first in its group when it is released to the tail', async (
   const { broker, send, take, register } = await start();
   register();
   await send(['a-1', 'a-2']);
-  await broker.settle({ tokens: await take(1), settlement: { kind: 'nack', to: 'tail' } });
+  await broker.settle({ tokens: await take(1), settlement: { kind: 'nack', cause: 'failed', to: 'tail' } });
   expect(idsOf(await take(9))).toEqual(['a-1']);
 });

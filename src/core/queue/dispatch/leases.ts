@@ -7,6 +7,8 @@ import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import type { Delivery } from '../../queue-types.js';
 import { reportDelivered } from '../reports/deliveries.js';
 import { isReporting, placeOf } from '../reports/reporting.js';
+import { forwardingNodeOf } from '../../ports/forwarding-nodes.js';
+import { setHolder } from '../settle/lease-expiry.js';
 
 /** Turns picked messages into deliveries. */
 export class Leases {
@@ -47,6 +49,8 @@ export class Leases {
     };
     const place = isReporting(this.#core) ? placeOf(this.#core, groupedQueue.base) : undefined;
     const reported = place && { place, at: now, receiver: request };
+    const forwardingNode =
+      leaseEndsAt > 0 || lock !== undefined ? forwardingNodeOf(request.connection) : undefined;
     let queue: Queue | undefined;
     for (let i = 0; i < slots.length; i++) {
       const slot = slots[i] as number;
@@ -59,6 +63,7 @@ export class Leases {
       source.payload = this.#core.memory.connections.detach(content.bodies[i] as Uint8Array);
       store.lease(queue, slot, now, leaseEndsAt);
       if (!auto) table.setHolder(slot, content.holder);
+      if (forwardingNode !== undefined) setHolder(groupedQueue, slot, forwardingNode);
       const delivery = new MessageOut(queue, slot, table, source);
       out.push(delivery);
       if (reported !== undefined) reportDelivered(this.#core, delivery, slot, reported);

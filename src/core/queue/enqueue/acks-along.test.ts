@@ -128,7 +128,9 @@ describe('acknowledging in the entry of a send', () => {
         const sent = broker.send([message(OUT)], { allOrNothing: true, acks: [taken] });
         const others: Promise<unknown>[] = [];
         if (what === 'a nack')
-          others.push(broker.settle({ tokens: [taken], settlement: { kind: 'nack', to: 'tail' } }));
+          others.push(
+            broker.settle({ tokens: [taken], settlement: { kind: 'nack', cause: 'failed', to: 'tail' } }),
+          );
         if (what === 'a rewind') others.push(broker.rewind({ ...ALL, queue: IN }));
         clock.advance(2000);
         journal.faults.holdCommits = false;

@@ -153,7 +153,7 @@ describe('a send whose messages were all dispatched early', () => {
   it('is synced immediately when a holder requeues one, so that others can get it sooner', async () => {
     await consume();
     void sendTo([orders], 'a');
-    const settled = settle({ kind: 'nack', to: 'origin' }, got[0]!);
+    const settled = settle({ kind: 'nack', cause: 'failed', to: 'origin' }, got[0]!);
     expect(await write()).toBe(1);
     await settled;
     await nextTurn();
@@ -169,7 +169,7 @@ describe('a send whose messages were all dispatched early', () => {
       credit: 1,
       early: true,
       onDeliveries: ([delivery]) => {
-        settled = settle({ kind: 'nack', to: 'origin' }, delivery!);
+        settled = settle({ kind: 'nack', cause: 'failed', to: 'origin' }, delivery!);
       },
       onCancel: () => undefined,
     });
@@ -183,7 +183,7 @@ describe('a send whose messages were all dispatched early', () => {
   it('counts each message once, however often its holder settles it', async () => {
     await consume();
     void sendTo([orders], 'a');
-    void settle({ kind: 'nack', to: 'origin' }, got[0]!);
+    void settle({ kind: 'nack', cause: 'failed', to: 'origin' }, got[0]!);
     await ack();
     expect(answered).toEqual(['a']);
     await write();

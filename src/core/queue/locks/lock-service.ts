@@ -13,6 +13,8 @@ import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import { findLock, HeldLock, lockLost, QueueLocks, requireLock } from './held-lock.js';
 import type { LockWaits } from './lock-waits.js';
 import type { ReclaimedLock } from '../../reclaim-types.js';
+import type { LeaseEnd } from '../../lease-ends.js';
+import { causesOfExpiry, noteRenewed } from '../settle/lease-expiry.js';
 
 interface Parts {
   readonly channels: Channels;
@@ -21,6 +23,9 @@ interface Parts {
   readonly ids: IdSource;
   readonly serveDirty: () => void;
 }
+
+/** A receiver that releases its lock gives back what it holds, and has not failed. */
+const RELEASED: LeaseEnd = { cause: 'returned', counting: 'only-failures' };
 
 /** Grants and ends the locks on message groups. See `GroupLocks`. */
 export class LockService {
@@ -45,7 +50,7 @@ export class LockService {
     (groupedQueue.receivers ??= new Receivers()).polled(request, groupedQueue.lastReceiveAt);
     for (const lock of locks.unused)
       if (request.group === undefined ? lock.group.ready > 0 : lock.group.name === request.group)
-        this.#end(lock, 'released');
+        this.#end(lock, RELEASED);
     if (request.group !== undefined) {
       const group = this.#groupOf(groupedQueue, request.group);
       return isTaken(group) ? undefined : this.#lock(group, request);
@@ -83,9 +88,10 @@ export class LockService {
     const held = requireLock(this.#core.queues, lock);
     const { clock } = this.#core;
     if (!(lockMs > 0)) {
-      this.#end(held, 'expired');
+      this.#end(held, { cause: 'expired' });
       return clock.now();
     }
+    noteRenewed(held.group.groupedQueue, held.leases.values());
     // During a jump of the clock, a renewal must not decide by its timing whether the lock outlasts the jump.
     this.#endAt(held, (held.endsAt > afterJump(clock) ? afterJump(clock) : clock.now()) + lockMs);
     return held.endsAt;
@@ -93,7 +99,7 @@ export class LockService {
 
   release(lock: GroupLock): void {
     const held = findLock(this.#core.queues, lock);
-    if (held !== undefined) this.#end(held, 'released');
+    if (held !== undefined) this.#end(held, RELEASED);
   }
 
   list({ channel, stateSetAfter, skip, max }: GroupListRequest): readonly ChannelName[] {
@@ -178,9 +184,31 @@ export class LockService {
     lock.endsAt = endsAt;
     lock.timeout = timeouts.set(endsAt, () => {
       lock.timeout = -1;
-      this.#end(lock, 'expired');
+      this.#expire(lock);
     });
     scheduler.poke();
+  }
+
+  /** A lock whose messages went to another node ends when it is known whether that node has failed. */
+  #expire(lock: HeldLock): void {
+    const { clock, timeouts, scheduler } = this.#core;
+    const [cause = 'expired'] = causesOfExpiry(
+      lock.group.groupedQueue,
+      lock.leases.values().slice(-1),
+    ).values();
+    if (typeof cause === 'string') {
+      this.#end(lock, { cause });
+      return;
+    }
+    void cause.then((known) => {
+      // It may have been released or renewed meanwhile.
+      if (lock.group.lock !== lock || lock.timeout >= 0) return;
+      lock.timeout = timeouts.set(clock.now(), () => {
+        lock.timeout = -1;
+        this.#end(lock, { cause: known });
+      });
+      scheduler.runDue();
+    });
   }
 
   #unlock(lock: HeldLock): void {
@@ -192,7 +220,7 @@ export class LockService {
     this.#count--;
   }
 
-  #end(lock: HeldLock, how: 'expired' | 'released'): void {
+  #end(lock: HeldLock, end: LeaseEnd): void {
     const core = this.#core;
     const { group } = lock;
     const { groupedQueue } = group;
@@ -200,9 +228,8 @@ export class LockService {
     this.#unlock(lock);
     for (const one of lock.receives.values()) one.end(Promise.reject(lockLost(group.name)));
     if (slots.length > 0) {
-      const uncounted = how === 'released';
-      if (isReporting(core)) this.#report(group, slots, uncounted);
-      this.#parts.returns.requeue(groupedQueue, slots, { kind: 'nack', to: 'origin', uncounted });
+      if (isReporting(core)) this.#report(group, slots, end === RELEASED);
+      this.#parts.returns.requeue(groupedQueue, slots, { kind: 'nack', to: 'origin', ...end });
     }
     core.queues.dropIfEmpty(group);
     groupedQueue.enroll(group);

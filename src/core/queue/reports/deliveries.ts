@@ -6,6 +6,7 @@ import type { GroupedQueue } from '../state/grouped-queue.js';
 import { idIn, isReporting, placeOf } from './reporting.js';
 import type { Tracked } from './tracked-messages.js';
 import { storedContentOf } from './stored-content.js';
+import { counts } from '../../lease-ends.js';
 
 /** Reports a message that has just been leased. One that needs no acknowledgement is reported as `acked` too. */
 export function reportDelivered(
@@ -124,7 +125,7 @@ export function reportNacked(
   { settlement, report }: { readonly settlement: Settlement; readonly report?: SettleReport | undefined },
 ): void {
   const nack = settlement.kind === 'nack' ? settlement : undefined;
-  const isUncounted = nack?.uncounted === true;
+  const isUncounted = nack !== undefined && !counts(nack, false);
   const reason = nack === undefined ? 'rejected without requeue' : isUncounted ? UNCOUNTED : undefined;
   reportLeasesEnded(core, groupedQueue, slots, {
     event: 'nacked',

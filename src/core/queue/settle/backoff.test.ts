@@ -39,7 +39,10 @@ describe('backing off', () => {
     for (let round = 0; round < 4; round++) {
       const [delivery] = await receive();
       expect(Buffer.from(delivery!.message.body).toString()).toBe('1');
-      await broker.settle({ tokens: [delivery!], settlement: { kind: 'nack', to: 'origin' } });
+      await broker.settle({
+        tokens: [delivery!],
+        settlement: { kind: 'nack', cause: 'failed', to: 'origin' },
+      });
       const from = clock.now();
       while (broker.queueStats(on('q.g.a'))?.delayed === 1) {
         expect(await receive()).toEqual([]);
@@ -54,7 +57,10 @@ describe('backing off', () => {
     expect(broker.queueStats(queue)?.delayed).toBe(1);
     clock.advance(300);
     const [last] = await receive();
-    await broker.settle({ tokens: [last!], settlement: { kind: 'nack', to: 'origin', delayMs: 0 } });
+    await broker.settle({
+      tokens: [last!],
+      settlement: { kind: 'nack', cause: 'failed', to: 'origin', delayMs: 0 },
+    });
     expect(await receive()).toHaveLength(1);
   });
 });
@@ -90,7 +96,7 @@ describe('dead letters to a log', () => {
       waitMs: 0,
       dispatchMode: { kind: 'lease', leaseMs: 1000 },
     });
-    await broker.settle({ tokens: [delivery!], settlement: { kind: 'nack', to: 'origin' } });
+    await broker.settle({ tokens: [delivery!], settlement: { kind: 'nack', cause: 'failed', to: 'origin' } });
     expect(broker.logStats(dead)?.events).toBe(0);
     refuse = false;
     // The message is kept, and is delivered again because the log could not accept it.
@@ -101,7 +107,11 @@ describe('dead letters to a log', () => {
       waitMs: 0,
       dispatchMode: { kind: 'lease', leaseMs: 1000 },
     });
-    await broker.settle({ tokens: [again!], settlement: { kind: 'nack', to: 'origin' }, durable: true });
+    await broker.settle({
+      tokens: [again!],
+      settlement: { kind: 'nack', cause: 'failed', to: 'origin' },
+      durable: true,
+    });
     await broker.append([{ channel: dead, body: Buffer.from('next') }]);
     expect(broker.queueStats(queue)).toMatchObject({ ready: 0, delayed: 0, inFlight: 0, deadLettered: 2 });
     const [event] = await broker.readLog({ channel: dead, fromSequence: 1, max: 1 });

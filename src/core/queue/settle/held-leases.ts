@@ -14,7 +14,7 @@ import type { GroupedQueue } from '../state/grouped-queue.js';
 import { State } from '../state/message-table.js';
 import { slotsOf } from '../state/slot-list.js';
 import type { Returns } from './returns.js';
-import { NumberMap } from '../../../base/number-map.js';
+import { EARLIER_HOLDERS, setHolder } from './lease-expiry.js';
 
 interface Parts {
   readonly effects: Effects;
@@ -33,11 +33,21 @@ export class HeldLeases implements NodeLeases {
     this.#parts = parts;
   }
 
-  /** Call once, after recovery. The journal does not say why a delivery was uncounted, so a change of leader may have been the reason. */
-  markInterrupted(): void {
+  /** Call once, after recovery. */
+  inherit(): void {
+    for (const groupedQueue of this.#queuesWithLeases())
+      for (const [, slot] of groupedQueue.inFlight) this.#noteEarlierHolder(groupedQueue, slot);
     if (this.#core.leadership === UNCONTESTED) return;
+    // The journal does not say why a delivery was uncounted, so a change of leader may have been the reason.
     for (const extras of this.#core.queues.table.extras.values())
       if (extras.uncounted > 0 && extras.reRoutedFrom === '') extras.wasInterrupted = true;
+  }
+
+  /** For a lease that may expire, and that no node has claimed. */
+  #noteEarlierHolder(groupedQueue: GroupedQueue, slot: number): void {
+    if (this.#isEndless(slot) || groupedQueue.nodeHolders?.has(slot) === true) return;
+    const isAlone = this.#core.leadership === UNCONTESTED;
+    setHolder(groupedQueue, slot, isAlone ? EARLIER_HOLDERS.ofSingleNode : EARLIER_HOLDERS.ofCluster);
   }
 
   assign(holder: LeaseHolder, deliveries: readonly LeaseToken[]): void {
@@ -97,9 +107,10 @@ export class HeldLeases implements NodeLeases {
       for (const [sequence, slot] of groupedQueue.inFlight) {
         store.queueOf(slot).lock?.leases.set(sequence, slot);
         if (this.#isEndless(slot) && groupedQueue.nodeHolders?.has(slot) !== true) slots.push(slot);
+        else this.#noteEarlierHolder(groupedQueue, slot);
       }
-      if (slots.length > 0)
-        this.#parts.returns.returnEndless(groupedQueue, slots, this.#core.leadership !== UNCONTESTED);
+      const cause = this.#core.leadership === UNCONTESTED ? 'restarted' : 'interrupted';
+      if (slots.length > 0) this.#parts.returns.returnEndless(groupedQueue, slots, cause);
     }
   }
 
@@ -111,7 +122,7 @@ export class HeldLeases implements NodeLeases {
     if (groupedQueue === undefined || slot === undefined || table.count(slot) !== token.attempt) return false;
     if (!isFree && groupedQueue.nodeHolders?.get(slot)?.node !== holder.node) return false;
     // Without a holder, a lease whose lock has ended is requeued with the rest.
-    if (token.endsAt === undefined) (groupedQueue.nodeHolders ??= new NumberMap()).set(slot, holder);
+    if (token.endsAt === undefined) setHolder(groupedQueue, slot, holder);
     return true;
   }
 
@@ -168,10 +179,11 @@ export class HeldLeases implements NodeLeases {
     const deadline = queue.lock === undefined ? endsAt : 0;
     while (store.table.count(slot) < attempt) {
       if (store.table.state(slot) === State.inFlight)
-        returns.place(groupedQueue, [slot], { newSequence: 0, delayedTo: 0, uncounted: true });
+        returns.putBack(groupedQueue, [slot], { cause: 'interrupted' });
       store.pick(queue, slot);
       store.lease(queue, slot, clock.now(), deadline);
       effects.deliver(groupedQueue, clock.now(), deadline, [store.table.sequence(slot)]);
     }
+    if (store.table.state(slot) === State.inFlight) this.#noteEarlierHolder(groupedQueue, slot);
   }
 }

@@ -11,13 +11,19 @@ import { stillFinished, type Finished } from '../state/pauses.js';
 import { REQUEUED_LEVEL } from '../state/priority-levels.js';
 import type { LapsedLeases } from './lapsed-leases.js';
 import { recallBatches } from '../dispatch/ordered-batches.js';
-import { INTERRUPTED, type BackoffSettings, type Settlement } from '../../queue-types.js';
+import { counts, marksRedelivery, requeue, type LeaseEnd, type Nack } from '../../lease-ends.js';
+import type { BackoffSettings } from '../../queue-types.js';
 import { reportLeasesEnded } from '../reports/deliveries.js';
 import { isReporting } from '../reports/reporting.js';
 import { UNCONTESTED } from '../../ports/leadership.js';
 
 /** Where and when requeued messages become ready; see `Requeue`. */
 type Place = Omit<Requeue, 'queue' | 'sequences'>;
+
+/** Where leased messages go back, and why the lease of each has ended. */
+interface Return extends Pick<Nack, 'to' | 'delayMs'> {
+  readonly endOf: (slot: number) => LeaseEnd;
+}
 
 /** Requeues messages that were released or whose lease expired. */
 export class Returns {
@@ -42,14 +48,24 @@ export class Returns {
   requeue(
     groupedQueue: GroupedQueue,
     leases: readonly number[],
-    how: Settlement & { kind: 'nack' },
+    nack: Nack,
     later: Promise<void>[] = [],
   ): void {
+    this.#requeue(groupedQueue, leases, { to: nack.to, delayMs: nack.delayMs, endOf: () => nack }, later);
+  }
+
+  /** Like `requeue`, for leases that have reached their deadline. */
+  expire(groupedQueue: GroupedQueue, leases: readonly number[], endOf: Return['endOf']): void {
+    this.#requeue(groupedQueue, leases, { to: groupedQueue.settings.expiredLeaseTo, endOf }, []);
+  }
+
+  #requeue(groupedQueue: GroupedQueue, leases: readonly number[], how: Return, later: Promise<void>[]): void {
     const store = this.#core.queues;
     const now = this.#core.clock.now();
     const finished = stillFinished(groupedQueue);
     const slots = groupedQueue.members.size > 1 ? this.#recallFollowing(groupedQueue, leases, now) : leases;
-    const back: number[] = [];
+    const counted: number[] = [];
+    const uncounted: number[] = [];
     let ordered: Set<Queue> | undefined;
     let withExpired: Set<Queue> | undefined;
     const { settings } = groupedQueue;
@@ -59,38 +75,38 @@ export class Returns {
       if (groupedQueue.expiry !== undefined && this.#deadLetters.pastLife(slot, now))
         (withExpired ??= new Set()).add(queue);
       else if (this.#deadLetters.endLife(queue, slot, { now, later })) continue;
-      if (how.uncounted !== true && this.#isLeftToNextStart(queue, slot)) continue;
-      if (how.wasInterrupted === true) store.table.extrasOf(slot).wasInterrupted = true;
+      const end = how.endOf(slot);
+      const isLast = this.#deadLetters.overLimit(queue, slot);
+      if (isLast && counts(end, false) && this.#isLeftToNextStart(slot)) continue;
+      const isCounted = counts(end, isLast);
+      if (!isCounted && marksRedelivery(end)) store.table.extrasOf(slot).wasInterrupted = true;
+      const back = isCounted ? counted : uncounted;
       const isParked = store.isParked(slot);
       if (this.#deadLetters.waitsForDispatch(queue) && !isParked) back.push(slot);
       else if (queue.deadLettersInOrder && !isParked) {
         (ordered ??= new Set()).add(queue);
         back.push(slot);
-      } else if (how.uncounted !== true && this.#deadLetters.overLimit(queue, slot)) {
+      } else if (isCounted && isLast)
         note(later, this.#deadLetters.moveToDeadLetter(queue, slot, 'max-receives'));
-      } else if (isParked) {
-        this.place(groupedQueue, [slot], {
-          newSequence: 0,
-          delayedTo: PARKED,
-          uncounted: how.uncounted === true,
-        });
-      } else back.push(slot);
+      else if (isParked)
+        this.place(groupedQueue, [slot], { newSequence: 0, delayedTo: PARKED, uncounted: !isCounted });
+      else back.push(slot);
     }
-    this.#returnTo(groupedQueue, back, { how, now });
+    if (uncounted.length > 0) this.#returnTo(groupedQueue, uncounted, { how, now, uncounted: true });
+    if (counted.length > 0) this.#returnTo(groupedQueue, counted, { how, now, uncounted: false });
     if (finished !== undefined && dropsHead(settings) && settings.ordering === undefined)
-      this.#trim(finished, back);
+      this.#trim(finished, [...uncounted, ...counted]);
     for (const queue of withExpired ?? []) this.#deadLetters.expireFront(queue, later);
     for (const queue of ordered ?? [])
       if (queue.eligible && groupedQueue.paused === 0) this.#deadLetterFront(queue, later);
   }
 
-  /** A stop closes its clients' connections, which must not use up a last delivery. The lease stays, as after a crash. */
-  #isLeftToNextStart(queue: Queue, slot: number): boolean {
-    return (
-      this.#admission.stopping &&
-      this.#core.queues.deadlines.of(slot) === undefined &&
-      this.#deadLetters.overLimit(queue, slot)
-    );
+  /**
+   * A stop must not use up a last delivery. A lease without a deadline therefore stays, as after a crash, and the next start requeues it.
+   * A requeue now would lose the mark of redelivery, which is not stored.
+   */
+  #isLeftToNextStart(slot: number): boolean {
+    return this.#admission.stopping && this.#core.queues.deadlines.of(slot) === undefined;
   }
 
   #bySequence(slots: readonly number[]): readonly number[] {
@@ -105,7 +121,7 @@ export class Returns {
       const report = { reason: 'an earlier message with the same ordering key is delivered again first' };
       reportLeasesEnded(this.#core, groupedQueue, following, { event: 'nacked', report });
     }
-    this.place(groupedQueue, following, { newSequence: 0, delayedTo: 0, uncounted: true });
+    this.putBack(groupedQueue, following, { cause: 'recalled' });
     return returned;
   }
 
@@ -127,14 +143,13 @@ export class Returns {
   #returnTo(
     groupedQueue: GroupedQueue,
     back: readonly number[],
-    { how, now }: { how: Settlement & { kind: 'nack' }; now: number },
+    { how, now, uncounted }: { how: Return; now: number; uncounted: boolean },
   ): void {
-    if (groupedQueue.settings.backoff !== undefined && how.delayMs === undefined && how.uncounted !== true) {
+    if (groupedQueue.settings.backoff !== undefined && how.delayMs === undefined && !uncounted) {
       this.#backOff(groupedQueue, back, groupedQueue.settings.backoff, now);
       return;
     }
     const delayedTo = (how.delayMs ?? 0) > 0 ? now + (how.delayMs ?? 0) : 0;
-    const uncounted = how.uncounted === true;
     const place = { newSequence: 0, delayedTo, uncounted };
     const isInReturnOrder = groupedQueue.settings.ordering !== undefined && !groupedQueue.base.isOrdered;
     if (how.to === 'origin' && isInReturnOrder && groupedQueue.paused === 0) {
@@ -185,23 +200,36 @@ export class Returns {
 
   /**
    * Requeues leases without a deadline at startup. Expired messages wait for the first sweep, because dead-letter routers register
-   * after the broker has opened. The delivery does not count after a change of leader, nor if it was the message's last: the journal
-   * does not say whether a client had it, or a route, a move or a shovel.
+   * after the broker has opened.
    */
-  returnEndless(groupedQueue: GroupedQueue, slots: readonly number[], isNewLeader: boolean): void {
+  returnEndless(
+    groupedQueue: GroupedQueue,
+    slots: readonly number[],
+    cause: 'restarted' | 'interrupted',
+  ): void {
     const now = this.#core.clock.now();
-    const interrupted: number[] = [];
-    const counted: number[] = [];
+    const living: number[] = [];
     for (const slot of this.#bySequence(slots)) {
       if (this.#deadLetters.pastLife(slot, now) || this.#deadLetters.pastRetention(groupedQueue, slot, now))
         this.#core.queues.extend(slot, now);
-      else if (isNewLeader || this.#deadLetters.overLimit(this.#core.queues.queueOf(slot), slot))
-        interrupted.push(slot);
-      else counted.push(slot);
+      else living.push(slot);
     }
-    this.requeue(groupedQueue, interrupted, INTERRUPTED);
-    this.requeue(groupedQueue, counted, { kind: 'nack', to: 'origin' });
+    this.requeue(groupedQueue, living, requeue(cause));
     this.#core.scheduler.poke();
+  }
+
+  /** Makes leased messages ready in their places. It neither delays, expires nor dead-letters them, so the cause must not use up a limit. */
+  putBack(
+    groupedQueue: GroupedQueue,
+    slots: readonly number[],
+    end: { readonly cause: 'recalled' | 'interrupted' | 'unconfirmed' },
+  ): void {
+    const isCounted = (slot: number): boolean =>
+      counts(end, this.#deadLetters.overLimit(this.#core.queues.queueOf(slot), slot));
+    const counted = slots.filter(isCounted);
+    const uncounted = slots.filter((slot) => !isCounted(slot));
+    this.place(groupedQueue, uncounted, { newSequence: 0, delayedTo: 0, uncounted: true });
+    this.place(groupedQueue, counted, { newSequence: 0, delayedTo: 0, uncounted: false });
   }
 
   place(groupedQueue: GroupedQueue, slots: readonly number[], place: Place): void {

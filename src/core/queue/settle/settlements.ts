@@ -16,6 +16,7 @@ import { note, type Returns } from './returns.js';
 import type { LeaseToken, SettleRequest, SettleResult } from '../../queue-types.js';
 import { reportAcked, reportNacked } from '../reports/deliveries.js';
 import { isReporting } from '../reports/reporting.js';
+import { noteRenewed } from './lease-expiry.js';
 
 /** The leases of one queue that a call settles. */
 interface Batch {
@@ -280,6 +281,7 @@ export class Settlements {
       jumpEnd !== undefined && slots.every((slot) => (store.deadlines.of(slot) ?? 0) > jumpEnd);
     const leaseEndsAt = leaseMs > 0 ? (outlastsJump ? jumpEnd : clock.now()) + leaseMs : 0;
     for (const slot of slots) store.extend(slot, leaseEndsAt);
+    noteRenewed(groupedQueue, slots);
     this.#effects.extend(
       groupedQueue,
       storedLeaseEnd(this.#core.clock, leaseEndsAt),

@@ -7,8 +7,7 @@ import { waitsForFront } from '../state/front-expiry.js';
 import { State } from '../state/message-table.js';
 import { holdsExpiry } from '../state/pauses.js';
 import type { Returns } from './returns.js';
-import { reportLeasesExpired } from '../reports/deliveries.js';
-import { isReporting } from '../reports/reporting.js';
+import { expireLeases } from './lease-expiry.js';
 
 /** Shortest time between two retention checks of a queue. */
 const RETIRE_EVERY_MS = 1000;
@@ -77,10 +76,8 @@ export class Sweeper {
       for (const slot of due) this.#end(slot, now, expired);
       left -= due.length;
     }
-    for (const [groupedQueue, slots] of expired) {
-      if (isReporting(this.#core)) reportLeasesExpired(this.#core, groupedQueue, slots);
-      this.#returns.requeue(groupedQueue, slots, { kind: 'nack', to: groupedQueue.settings.expiredLeaseTo });
-    }
+    for (const [groupedQueue, slots] of expired)
+      expireLeases({ core: this.#core, returns: this.#returns }, groupedQueue, slots);
   }
 
   /** Handles a message's deadline according to its state. `expired` collects the ended leases. */

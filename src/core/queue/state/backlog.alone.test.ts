@@ -143,7 +143,10 @@ describe('a disk that hangs', () => {
     // A consumer that requeues everything immediately.
     const loop = await untilRefused(async () => {
       const deliveries = await receive(broker);
-      await broker.settle({ tokens: deliveries, settlement: { kind: 'nack', to: 'origin' } });
+      await broker.settle({
+        tokens: deliveries,
+        settlement: { kind: 'nack', cause: 'failed', to: 'origin' },
+      });
     });
     expect(loop.error).toMatchObject({
       kind: 'unavailable',
@@ -183,7 +186,10 @@ describe('a disk that hangs', () => {
     const sends = await untilRefused(() => send(broker));
     const loop = await untilRefused(async () => {
       const deliveries = await receive(broker);
-      await broker.settle({ tokens: deliveries, settlement: { kind: 'nack', to: 'origin' } });
+      await broker.settle({
+        tokens: deliveries,
+        settlement: { kind: 'nack', cause: 'failed', to: 'origin' },
+      });
     });
     clock.advance(5000);
     expect(broker.queueStats(QUEUE)?.ready).toBe(10);

@@ -7,6 +7,7 @@ import type { ApiClients } from '../requests/clients.js';
 import { MESSAGES_PER_REQUEST_MAX, readBody } from '../messages/message-json.js';
 import type { Json } from '../responses/json.js';
 import type { Routes } from '../security/declared-routes.js';
+import { requeue } from '../../../core/lease-ends.js';
 
 /** Longest lease, which is SQS's longest visibility timeout. */
 const LEASE_MS_MAX = 12 * 60 * 60 * 1000;
@@ -54,7 +55,7 @@ function tokenOf(receipt: string): LeaseToken {
 
 function settlementOf(body: v.InferOutput<typeof settleBody>): Settlement {
   if (body.action === 'ack') return { kind: 'ack' };
-  if (body.action === 'release') return { kind: 'nack', to: 'origin', uncounted: true };
+  if (body.action === 'release') return requeue('recalled');
   if (body.leaseMs !== undefined) return { kind: 'extend', leaseMs: body.leaseMs };
   throw new BrokerError('invalid-argument', 'leaseMs: is required to extend a lease');
 }

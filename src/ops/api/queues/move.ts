@@ -16,6 +16,7 @@ import { ANSWER_BYTES_MAX } from '../requests/limits.js';
 import type { Sender } from '../channels/topics.js';
 import { requireNeeds } from '../../../connectors/kit/access/declarations.js';
 import { MOVE } from '../security/rights.js';
+import { requeue } from '../../../core/lease-ends.js';
 
 /** Most messages that one request moves to a topic, which a crash can repeat. */
 const TOPIC_MOVE_MESSAGES_MAX = 100;
@@ -163,5 +164,5 @@ function lease(broker: Broker, channel: ChannelName, max: number): Promise<reado
 
 async function release(broker: Broker, tokens: readonly Delivery[]): Promise<void> {
   if (tokens.length === 0) return;
-  await broker.settle({ tokens, settlement: { kind: 'nack', to: 'origin', uncounted: true } });
+  await broker.settle({ tokens, settlement: requeue('recalled') });
 }

@@ -35,6 +35,7 @@ import type { Routes } from '../security/declared-routes.js';
 import { requireNeeds } from '../../../connectors/kit/access/declarations.js';
 import { PUBLISH } from '../security/rights.js';
 import { existingQueue } from './existing-queue.js';
+import { requeue } from '../../../core/lease-ends.js';
 
 /** Most queues in one response. */
 export const QUEUES_PER_ANSWER_MAX = 1000;
@@ -212,6 +213,10 @@ function removalRoutes(app: Routes, context: Context): void {
       () => gone.abort(),
       () => clients.brokerOf(request).receive({ ...wanted, dispatchMode }),
     );
+    if (socket.destroyed && ms !== undefined && deliveries.length > 0) {
+      await clients.brokerOf(request).settle({ tokens: deliveries, settlement: requeue('unsent') });
+      return { messages: [] };
+    }
     const bytes = deliveries.reduce((sum, { message }) => sum + message.body.length, 0);
     return {
       messages: await holderOf(socket).whileLoading(bytes, runInSlices(mapInSteps(deliveries, deliveryJson))),

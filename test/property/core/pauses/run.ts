@@ -73,7 +73,7 @@ export async function runIntoPause(cell: Cell, isPausing: boolean): Promise<Worl
   await world.quiet();
   // A broker whose leadership is in doubt refuses this call, and applies it later.
   await broker
-    .settle({ tokens: requeued, settlement: { kind: 'nack', to: 'origin' } })
+    .settle({ tokens: requeued, settlement: { kind: 'nack', cause: 'failed', to: 'origin' } })
     .catch(() => undefined);
   await world.advance(PAUSE_MS);
   return world;

@@ -1,14 +1,15 @@
 /** Settles deliveries of quorum queues whose `modified` outcome has annotations. The change and the settlement are one commit. */
 import { COMMITS } from '../../../../core/ports/store-features.js';
-import type { SettleHow } from '../../channel/host.js';
+import type { Settling } from '../../channel/host.js';
 import { type Unacked, isOfDeletedQueue } from '../../channel/unacked.js';
 import type { TranslatedConnection } from '../../translated/connection.js';
 import { modified } from '../messages/modified.js';
 import { deliveryTimeOf } from '../messages/published.js';
 import { grantModify, useFeature } from '../../access/grants.js';
 import type { Fields } from '../../../../transport/amqp10/types/value.js';
-import { retryOf, type Retry } from '../../mapping/delayed-retry.js';
+import { requeueOf } from '../../mapping/requeues.js';
 import { DURATION_MS_MAX } from '../../mapping/queue-arguments.js';
+import { counts, type Nack } from '../../../../core/lease-ends.js';
 
 /** For each connection, resolves when its last such outcome has taken effect. */
 const applied = new WeakMap<TranslatedConnection, Promise<void>>();
@@ -21,17 +22,16 @@ export function annotatedOutcomesApplied(connection: TranslatedConnection): Prom
 export function settleAnnotated(
   connection: TranslatedConnection,
   unacked: Unacked,
-  how: 'requeue' | 'return' | 'reject',
+  how: 'failed' | 'returned' | 'reject',
   annotations: Fields,
 ): void {
   if (isOfDeletedQueue(unacked)) return;
   const { config, log, supervise } = connection.context;
   const { channel, sequence, attempt, queue } = unacked;
   const token = { channel, sequence, attempt };
-  const retry =
-    how === 'reject' ? undefined : annotatedRetry(connection, unacked, how === 'requeue', annotations);
-  const change = { annotations, isUnfailedReturn: how === 'return' && retry === undefined };
-  const settle = (settlement: SettleHow | Retry): void => {
+  const nack = how === 'reject' ? undefined : annotatedRequeue(connection, unacked, how, annotations);
+  const change = { annotations, isUnfailedReturn: nack?.cause === 'returned' && counts(nack, false) };
+  const settle = (settlement: Settling): void => {
     connection.session.settle(unacked, settlement);
     connection.session.flushSettlements();
   };
@@ -40,7 +40,7 @@ export function settleAnnotated(
       queue: queue.name,
       error,
     });
-    settle(retry ?? how);
+    settle(nack ?? 'reject');
   };
   const apply = async (): Promise<void> => {
     const grant = grantModify(connection.session, queue.name);
@@ -51,10 +51,11 @@ export function settleAnnotated(
     // The message was purged, or has been requeued after a consumer timeout.
     if (held?.attempt !== attempt) return;
     const replacement = modified(held, queue.name, change, config.maxFrameSize);
-    const outcome = how === 'reject' ? 'reject' : 'nack';
+    const outcome =
+      nack === undefined ? ({ outcome: 'reject' } as const) : ({ ...nack, outcome: 'nack' } as const);
     supervise(
       grant
-        .commit({ settlements: [{ token, outcome, replacement, ...retry }] })
+        .commit({ settlements: [{ token, replacement, ...outcome }] })
         .then(() => undefined, settlePlainly),
     );
   };
@@ -66,15 +67,15 @@ export function settleAnnotated(
 }
 
 /** A time in `x-opt-delivery-time` that is still to come wins over the queue's delayed retries, and needs none. */
-function annotatedRetry(
+function annotatedRequeue(
   { context }: TranslatedConnection,
   unacked: Unacked,
-  hasFailed: boolean,
+  cause: 'failed' | 'returned',
   annotations: Fields,
-): Retry | undefined {
+): Nack {
   const now = context.clock.now();
   const time = deliveryTimeOf(annotations);
-  if (time === undefined || time <= now)
-    return retryOf(context.config, unacked.queue, hasFailed, unacked.receiveCount);
-  return { delayMs: Math.min(time - now, DURATION_MS_MAX), uncounted: !hasFailed };
+  if (time === undefined || time <= now) return requeueOf(context.config, unacked, cause);
+  const delayed = { kind: 'nack', to: 'origin', delayMs: Math.min(time - now, DURATION_MS_MAX) } as const;
+  return cause === 'failed' ? { ...delayed, cause } : { ...delayed, cause, counting: 'only-failures' };
 }

@@ -284,20 +284,15 @@ class ConsumerLink {
       );
     const unacked = this.#channel.handOver(tag);
     if (unacked === undefined) return;
-    const back = deliveryFailed === true ? 'requeue' : 'return';
+    const back = deliveryFailed === true ? 'failed' : 'returned';
     settleAnnotated(this.#connection, unacked, undeliverableHere === true ? 'reject' : back, annotations);
   }
 
   #settlementOf(state: DeliveryState): SettleHow {
     if (state.kind === 'accepted') return 'ack';
-    const { broker } = this.#connection.session;
-    const { type, channel } = this.#queue as Queue;
     const modified = state.kind === 'modified' ? state : undefined;
     if (state.kind === 'rejected' || modified?.undeliverableHere === true) return 'reject';
-    if (type !== 'quorum' || modified?.deliveryFailed === true) return 'requeue';
-    // A release is no failed delivery, but counts towards a delivery limit before RabbitMQ 4.3. See `retryOf`.
-    const hasLimit = broker.queueStats(channel)?.settings.deadLetter?.maxReceiveCount !== undefined;
-    return hasLimit ? 'return' : 'return-uncounted';
+    return modified?.deliveryFailed === true ? 'failed' : 'released';
   }
 
   /** The queue is gone, the user may no longer read it, or a delivery was not settled in time. */

@@ -11,6 +11,7 @@ import { takingFrom } from '../../../../transport/net/consumer-connection.js';
 import { grantRead } from '../../access/grants.js';
 import type { ReceiveRequest } from '../../../../core/queue-types.js';
 import { countsOf } from '../../model/message-counts.js';
+import { requeue } from '../../../../core/lease-ends.js';
 
 /**
  * basic.get returns at most one message. Neither the prefetch nor an exclusive consumer restricts
@@ -42,7 +43,7 @@ export async function basicGet(channel: AmqpChannel, args: MethodArgs<'basic.get
   const counting = recount(broker, [queue.channel]);
   if (counting !== undefined) await counting;
   if (channel.closed) {
-    if (!args.noAck) channel.host.settle(delivery, 'requeue');
+    if (!args.noAck) channel.host.settle(delivery, requeue('unsent'));
     return;
   }
   const { host, acknowledgements } = channel;

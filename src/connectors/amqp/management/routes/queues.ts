@@ -23,6 +23,7 @@ import { defaultBinding } from '../views/views.js';
 import { countsOf } from '../../model/message-counts.js';
 import { AMQP_METHOD, GET_MESSAGES, VISIBLE } from './rights.js';
 import * as v from 'valibot';
+import { requeue } from '../../../../core/lease-ends.js';
 
 /** The maximum number of messages that one request may get. */
 const GET_COUNT_MAX = 10_000;
@@ -156,8 +157,8 @@ const GET_FIELDS = {
 
 async function get(api: Api, call: ApiCall): Promise<ApiAnswer> {
   const { vhost, queue } = queueOf(api, call);
-  const { count, encoding, truncate, ackmode, requeue } = read(call.body, GET_FIELDS);
-  const mode = ackmode ?? `ack_requeue_${String(requeue)}`;
+  const { count, encoding, truncate, ackmode, requeue: requeues } = read(call.body, GET_FIELDS);
+  const mode = ackmode ?? `ack_requeue_${String(requeues)}`;
   if (!ACK_MODES.includes(mode)) throw badRequest(`unknown ackmode: ${mode}`);
   if (queue.type === 'stream') throw badRequest('basic.get not supported by stream queues');
   const client = api.client(vhost, call.identity);
@@ -185,7 +186,7 @@ async function get(api: Api, call: ApiCall): Promise<ApiAnswer> {
     };
   });
   const settlement = mode.endsWith('requeue_true')
-    ? ({ kind: 'nack', to: 'origin' } as const)
+    ? requeue('failed')
     : mode.startsWith('ack')
       ? ({ kind: 'ack' } as const)
       : ({ kind: 'reject' } as const);

@@ -12,6 +12,6 @@ export function abort(session: StompSession, frame: Frame): void {
   }
   for (const [subscription, tags] of bySubscription) {
     if (subscription.isActive) subscription.restore(tags);
-    else for (const tag of tags) session.channel.settle(tag, 'requeue');
+    else for (const tag of tags) session.channel.settle(tag, 'failed');
   }
 }

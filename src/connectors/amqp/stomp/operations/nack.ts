@@ -4,5 +4,5 @@ import type { Frame } from '../wire/frame.js';
 
 /** NACK requeues the messages that an ACK would remove. With `requeue:false`, they are dead-lettered or dropped. */
 export function nack(session: StompSession, frame: Frame): Promise<void> | undefined {
-  return session.settle(frame, booleanHeader(frame.headers, 'requeue') === false ? 'reject' : 'return');
+  return session.settle(frame, booleanHeader(frame.headers, 'requeue') === false ? 'reject' : 'returned');
 }

@@ -16,6 +16,7 @@ import { connectionOf } from './api-destinations.js';
 import { deliveryRequest, tokenRequest, type HttpRequest } from './http-request.js';
 import { reportCall, type Job } from '../../targets/job.js';
 import type { AwsContext } from '../../shared/context.js';
+import { abortedOutcome } from '../../../kit/delivery/outcome.js';
 
 const ALLOW_SETTING = 'CONNECTORS_AWS_WEBHOOK_ALLOW';
 /** AWS waits this long for a response. */
@@ -77,14 +78,14 @@ export class DestinationCalls {
       );
     await this.#throttle(key, job.signals.closing);
     if (job.signals.closing.aborted || !mayDeliver(this.#services, job.handOver))
-      return { kind: 'interrupted', isCounted: false };
+      return { kind: 'interrupted', cause: 'unsent' };
     const { OAuthParameters: oauth } = auth;
     const token = oauth && (await this.#tokenOf(oauth, job));
     if (token !== undefined && 'kind' in token) return token;
     const request = deliveryRequest(destination, auth, job.handOver, token?.value);
     if ('kind' in request) return request;
     const outcome = await this.#send(request, job);
-    if (outcome.kind === 'aborted') return { kind: 'interrupted', isCounted: outcome.sent === true };
+    if (outcome.kind === 'aborted') return abortedOutcome(outcome);
     const reason = reportCall(job, outcome);
     if (isSuccess(outcome)) return { kind: 'done' };
     if (oauth !== undefined && outcome.kind === 'answered' && [401, 407].includes(outcome.status))
@@ -135,7 +136,7 @@ export class DestinationCalls {
     const request = tokenRequest(oauth);
     if ('kind' in request) return request;
     const outcome = await this.#send(request, job);
-    if (outcome.kind === 'aborted') return { kind: 'interrupted', isCounted: false };
+    if (outcome.kind === 'aborted') return { kind: 'interrupted', cause: 'unsent' };
     if (outcome.kind === 'failed')
       return this.#failureOf(outcome, `the OAuth endpoint did not answer (${outcome.reason})`);
     const { access_token: value, expires_in: seconds } = tryParseObject(outcome.response?.body ?? '') ?? {};

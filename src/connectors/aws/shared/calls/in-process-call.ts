@@ -22,6 +22,7 @@ export function inProcessCall<C extends AwsContext>(services: C, senderId: strin
     origin: services.origin(),
     path: '/',
     header: () => undefined,
+    isPeerGone: () => false,
     whileConnected: (work) => work(new AbortController().signal),
   };
 }

@@ -36,6 +36,8 @@ export interface Call<C = AwsContext> {
   header(name: string): string | undefined;
   /** Runs `work` with a signal that fires when the client disconnects or the connector drains. */
   whileConnected<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T>;
+  /** Whether the client has disconnected. Not for use inside `whileConnected`. */
+  isPeerGone(): boolean;
 }
 
 /** The rights that an operation needs, and whether it is audited. */

@@ -10,7 +10,7 @@ import type { EventDetails, PlainEventKind, MessageEvents } from '../../../../co
 import type { Delivery } from '../../../../core/queue-types.js';
 import { ConsumerSource, fixedWindow } from '../../../kit/delivery/consumer-source.js';
 import { DeliveryLoop, type LoopSignals } from '../../../kit/delivery/delivery-loop.js';
-import type { Outcome, RetryDecision } from '../../../kit/delivery/outcome.js';
+import { abortedOutcome, type Outcome, type RetryDecision } from '../../../kit/delivery/outcome.js';
 import type { OutgoingHttp, PostOutcome } from '../../../../transport/outgoing/http-client.js';
 import { postDetails, waitDetails, type PostResult } from '../../../../transport/outgoing/post-events.js';
 import { retryDelay, type DeliveryPolicy } from '../subscriptions/delivery-policy.js';
@@ -159,9 +159,9 @@ export class WebhookSender {
     const outage = target?.outageCause();
     if (outage !== undefined) this.#report('delivered', delivery, waitDetails(outage));
     if (target !== undefined) await target.ready(closing);
-    if (!(await slots.take(closing))) return { kind: 'interrupted', isCounted: false };
+    if (!(await slots.take(closing))) return { kind: 'interrupted', cause: 'unsent' };
     try {
-      if (this.#pause.reason !== undefined) return { kind: 'interrupted', isCounted: false };
+      if (this.#pause.reason !== undefined) return { kind: 'interrupted', cause: 'unsent' };
       const post = this.#queue.post(delivery);
       if (post === undefined)
         return await setAside(
@@ -180,7 +180,7 @@ export class WebhookSender {
   }
 
   #outcomeOf(delivery: Delivery, { retry }: DeliveryPolicy, result: PostOutcome): Outcome {
-    if (result.kind === 'aborted') return { kind: 'interrupted', isCounted: result.sent === true };
+    if (result.kind === 'aborted') return abortedOutcome(result);
     const name = result.kind === 'failed' ? functionNameOfArn(this.#queue.endpoint ?? '') : undefined;
     const isAsync = name !== undefined && usesLambdaRetries(this.#context.strict, name);
     const details = postDetails(

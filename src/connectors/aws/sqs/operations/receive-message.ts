@@ -18,6 +18,8 @@ import { warnOfDeadLetter } from '../redrive/strict-warnings.js';
 import { messageAttributes } from '../shapes.js';
 import { takingFrom } from '../../../../transport/net/consumer-connection.js';
 import type { SqsContext } from '../context.js';
+import { requeue } from '../../../../core/lease-ends.js';
+import { timeShortPoll } from '../receiving/short-polls.js';
 
 const WAIT_SECONDS_MAX = QUEUE_ATTRIBUTES.ReceiveMessageWaitTimeSeconds.max;
 /** Limit on the body bytes in one response. Ten messages of the maximum size fit. */
@@ -166,19 +168,18 @@ async function receive(
     waitMs,
     dispatchMode: { kind: 'lease', leaseMs: leaseMs === 0 ? ZERO_VISIBILITY_LEASE_MS : leaseMs },
   } as const;
-  const deliveries =
+  const mayHaveGivenUp = timeShortPoll(call.services.clock);
+  const { deliveries, isUnwanted } =
     waitMs === 0
-      ? await shortPoll(call, request)
-      : await call.whileConnected(async (signal) => {
-          const picked = await call.services.broker.receive({ ...request, signal });
-          if (!signal.aborted || picked.length === 0) return picked;
-          // The client disconnected during dispatch: requeue without counting the delivery.
-          await broker.settle({
-            tokens: picked,
-            settlement: { kind: 'nack', to: 'origin', uncounted: true },
-          });
-          return [];
-        });
+      ? { deliveries: await shortPoll(call, request), isUnwanted: mayHaveGivenUp() && call.isPeerGone() }
+      : await call.whileConnected(async (signal) => ({
+          deliveries: await broker.receive({ ...request, signal }),
+          isUnwanted: signal.aborted,
+        }));
+  if (isUnwanted && deliveries.length > 0) {
+    await broker.settle({ tokens: deliveries, settlement: requeue('unsent') });
+    return [];
+  }
   if (deliveries.length === 0 && waitMs === 0 && !queue.fifo) {
     const counting = broker.refresh([queue.channel], { waitsForLeader: true, skipsWrites: true });
     if (counting !== undefined) await counting;
@@ -188,7 +189,7 @@ async function receive(
     // The delivery counts, but the messages are visible to the next receive.
     const to = queue.fifo ? 'origin' : 'tail';
     const durable = mayLeavePartition(call.services, queue, deliveries);
-    await broker.settle({ tokens: deliveries, settlement: { kind: 'nack', to }, durable });
+    await broker.settle({ tokens: deliveries, settlement: { kind: 'nack', to, cause: 'expired' }, durable });
   }
   return deliveries;
 }

@@ -81,7 +81,7 @@ export async function changeAll(
 
 function settlementOf(queue: Queue, seconds: number): Settlement {
   if (seconds > 0) return { kind: 'extend', leaseMs: seconds * 1000 };
-  return { kind: 'nack', to: queue.fifo ? 'origin' : 'tail' };
+  return { kind: 'nack', to: queue.fifo ? 'origin' : 'tail', cause: 'failed' };
 }
 
 export function readRange(input: Input, name: string, low: number, high: number): number | undefined {

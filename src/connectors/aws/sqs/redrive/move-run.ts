@@ -10,6 +10,7 @@ import { groupPlace } from '../messages/message-group-channel.js';
 import type { MoveTask, MoveTaskStatus, RunningMove } from './move-tasks.js';
 import { noRoomText, roomForMove, type TakeRoom } from '../../../kit/delivery/room.js';
 import type { QueueContext } from '../queues/queue-registry.js';
+import { requeue } from '../../../../core/lease-ends.js';
 
 /** Limits on the messages and body bytes moved in one step. */
 const STEP_MESSAGES_MAX = 100;
@@ -189,7 +190,7 @@ export class MoveRun {
     if (tokens.length === 0) return;
     await this.#services.broker.settle({
       tokens,
-      settlement: { kind: 'nack', to: 'origin', uncounted: true },
+      settlement: requeue('recalled'),
     });
   }
 

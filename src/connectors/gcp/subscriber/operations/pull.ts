@@ -14,6 +14,7 @@ import { encodeDeliveries, transformed } from '../received.js';
 import { settle } from '../settle.js';
 import type { LiveSubscription } from '../subscriptions.js';
 import { takingFrom } from '../../../../transport/net/consumer-connection.js';
+import { requeue } from '../../../../core/lease-ends.js';
 
 const NO_TRAILER = new Uint8Array(0);
 
@@ -37,17 +38,23 @@ export async function pull(
     connection: takingFrom(live.name, call.metadata?.connection?.()),
     isIntermediary: hasTransforms(live.info),
   };
-  const deliveries = await receive(services, live, { request, receiver }, call).catch((caught: unknown) => {
-    throw isNotFound(caught) ? resourceNotFound(live.id) : caught;
+  const giveUp = new AbortController();
+  const client = { isGone: false };
+  call.on('cancelled', () => {
+    client.isGone = true;
+    giveUp.abort();
   });
+  const deliveries = await receive(services, live, { request, receiver, giveUp }, call).catch(
+    (caught: unknown) => {
+      throw isNotFound(caught) ? resourceNotFound(live.id) : caught;
+    },
+  );
   if (deliveries.length === 0) return Buffer.alloc(0);
   const changed = hasTransforms(live.info) ? await transformed(services, live, deliveries) : undefined;
-  if (changed !== undefined && changed.rest.length > 0)
-    await settle(services, live, {
-      tokens: changed.rest,
-      settlement: { kind: 'nack', to: 'origin', uncounted: true },
-    });
   const handed = changed ?? { deliveries };
+  const unsent = [...(client.isGone ? handed.deliveries : []), ...(changed?.rest ?? [])];
+  if (unsent.length > 0) await settle(services, live, { tokens: unsent, settlement: requeue('unsent') });
+  if (client.isGone) return Buffer.alloc(0);
   if (receiver.isIntermediary)
     for (const [i, delivery] of handed.deliveries.entries())
       reportHanded(services, delivery, changed?.messages[i], {
@@ -77,7 +84,11 @@ function waitMs(call: CallEvents): number {
 async function receive(
   services: GcpServices,
   live: LiveSubscription,
-  { request, receiver }: { readonly request: PullRequestView; readonly receiver: Receiver },
+  {
+    request,
+    receiver,
+    giveUp,
+  }: { readonly request: PullRequestView; readonly receiver: Receiver; readonly giveUp: AbortController },
   call: CallEvents,
 ): Promise<readonly Delivery[]> {
   const { config, subscriptions } = services;
@@ -103,8 +114,6 @@ async function receive(
       `Too many concurrent Pull calls: at most ${config.maxConcurrentPolls} may wait (CONNECTORS_PUB_SUB_MAX_CONCURRENT_POLLS).`,
     );
   }
-  const giveUp = new AbortController();
-  call.on('cancelled', () => giveUp.abort());
   waitingPulls.add(giveUp);
   try {
     return await services.brokerWithFaults.receive({

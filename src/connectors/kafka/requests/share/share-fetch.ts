@@ -28,20 +28,16 @@ export const shareFetch: Handler<'ShareFetch'> = {
         partitions.some((one) => one.acknowledgementBatches.length > 0),
       );
       const session = sessionOf(request, hasAcks, call);
-      const fetch = async (): Promise<FetchedShare[]> => {
-        // The members that are waiting come first for what the acknowledgements free.
-        if (hasAcks) await nextTurn();
-        if (slice.isSpent()) await slice.next();
-        return fetchWithinQuota(call, request, (limited) => new Acquisition(session, limited, call).run());
-      };
-      // The records are read while the acknowledgements are on their way to the disk.
-      const [acknowledged, fetched] = await Promise.all([
-        hasAcks ? acknowledge(session, request, call) : [],
-        isClosing || request.isRenewAck ? [] : fetch(),
-      ]);
-      if (isClosing) await call.shared.shares.sessions.close(session);
-      const responses = byTopic(hasAcks ? await slice.run(joined(fetched, acknowledged)) : fetched);
-      if (slice.isSpent()) await slice.next();
+      const acquisition =
+        isClosing || request.isRenewAck ? undefined : new Acquisition(session, request, call);
+      let responses: Responses;
+      try {
+        responses = await respond({ session, request, hasAcks, acquisition }, call);
+      } catch (caught) {
+        acquisition?.finish(false);
+        throw caught;
+      }
+      if (acquisition?.finish(true) === false) responses = withoutRecords(responses);
       return {
         throttleTimeMs: call.connection.throttleTimeMs,
         acquisitionLockTimeoutMs: lockDurationMs(session, call),
@@ -49,6 +45,43 @@ export const shareFetch: Handler<'ShareFetch'> = {
       };
     }),
 };
+
+type Responses = ReturnType<typeof byTopic<FetchedShare>>;
+
+interface Fetch {
+  readonly session: ShareSession;
+  readonly request: ShareFetchRequest;
+  readonly hasAcks: boolean;
+  /** Absent if the request only closes its session or renews locks. */
+  readonly acquisition: Acquisition | undefined;
+}
+
+async function respond({ session, request, hasAcks, acquisition }: Fetch, call: Call): Promise<Responses> {
+  const { slice } = call.connection;
+  const fetch = async (): Promise<FetchedShare[]> => {
+    if (acquisition === undefined) return [];
+    // The members that are waiting come first for what the acknowledgements free.
+    if (hasAcks) await nextTurn();
+    if (slice.isSpent()) await slice.next();
+    return fetchWithinQuota(call, request, (limited) => acquisition.run(limited));
+  };
+  // The records are read while the acknowledgements are on their way to the disk.
+  const [acknowledged, fetched] = await Promise.all([
+    hasAcks ? acknowledge(session, request, call) : [],
+    fetch(),
+  ]);
+  if (request.shareSessionEpoch === CLOSING) await call.shared.shares.sessions.close(session);
+  const responses = byTopic(hasAcks ? await slice.run(joined(fetched, acknowledged)) : fetched);
+  if (slice.isSpent()) await slice.next();
+  return responses;
+}
+
+function withoutRecords(responses: Responses): Responses {
+  return responses.map(({ topicId, partitions }) => ({
+    topicId,
+    partitions: partitions.map((one) => ({ ...one, records: [], acquiredRecords: [] })),
+  }));
+}
 
 function sessionOf(request: ShareFetchRequest, hasAcks: boolean, { shared, connection }: Call): ShareSession {
   const { shareSessionEpoch: epoch, maxBytes, minBytes, maxRecords, maxWaitMs } = request;

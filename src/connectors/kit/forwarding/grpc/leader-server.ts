@@ -20,6 +20,8 @@ import {
   type Head,
 } from './records.js';
 import { ServedStream, ServedUnary, type ServedParts } from './served-calls.js';
+import type { LeaseHolder } from '../../../../core/reclaim-types.js';
+import { noteForwarded } from '../../../../core/ports/forwarding-nodes.js';
 
 const CALLER_GONE = 'The node that forwarded the call has disconnected';
 const STOPPING = 'The server is shutting down';
@@ -80,13 +82,13 @@ export class LeaderServer implements ForwardedHandlers {
     );
   }
 
-  async call(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+  async call(body: Uint8Array, signal: AbortSignal, caller: LeaseHolder): Promise<Uint8Array> {
     const [head, request] = new RecordReader().push(body);
     if (head === undefined || request === undefined)
       throw new BrokerError('internal', 'A forwarded call has no request message');
     let parts: ServedParts;
     try {
-      parts = this.#partsOf(decodeHead(head.bytes), request);
+      parts = this.#partsOf(decodeHead(head.bytes), request, caller);
     } catch (caught) {
       // A request that arrived as JSON is first checked against the limit on protobuf fields here.
       if (caught instanceof GrpcError) return joinRecords([Kind.status, encodeStatus(caught.status)]);
@@ -112,7 +114,7 @@ export class LeaderServer implements ForwardedHandlers {
     });
   }
 
-  async stream(stream: NodeStream): Promise<void> {
+  async stream(stream: NodeStream, caller: LeaseHolder): Promise<void> {
     const records = new RecordStream(stream);
     let head: Head | undefined;
     let call = undefined as ServedStream | undefined;
@@ -124,7 +126,7 @@ export class LeaderServer implements ForwardedHandlers {
         else if (call !== undefined) call.take(record);
         else if (head === undefined) head = decodeHead(record.bytes);
         else {
-          const parts = this.#partsOf(head, record);
+          const parts = this.#partsOf(head, record, caller);
           call = new ServedStream(parts, records);
           this.#streams.set(records, call);
           this.#begin(call, parts, head.site);
@@ -156,7 +158,8 @@ export class LeaderServer implements ForwardedHandlers {
     }
   }
 
-  #partsOf(head: Head, request: CallRecord): ServedParts {
+  #partsOf(head: Head, request: CallRecord, caller: LeaseHolder): ServedParts {
+    noteForwarded(head.connection, caller);
     const { methods, refusal } = this.#options;
     const method = methods.get(head.path);
     if (method === undefined) throw new BrokerError('unavailable', `This node does not serve ${head.path}`);

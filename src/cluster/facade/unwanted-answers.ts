@@ -1,0 +1,52 @@
+import { utf8 } from '../../base/bytes.js';
+import { LinkedMap } from '../../base/linked-map.js';
+import type { LeaseHolder } from '../../core/reclaim-types.js';
+import type { Member } from '../contract.js';
+import type { LeaseHolders } from '../lease-holders.js';
+import type { Links } from '../remote/links.js';
+
+const SERVICE = 'site.unwanted';
+/** The latest calls of other nodes whose answers can still be reported. A report follows its answer at once. */
+const CALLS_MAX = 10_000;
+const NOTHING = new Uint8Array(0);
+
+/**
+ * Tells a leader which answers to forwarded calls came after their clients had given up. The leases in them last until their deadlines, but
+ * do not count. A call's own cancellation cannot say that, because it may cross the answer.
+ */
+export class UnwantedAnswers {
+  readonly close: () => void;
+  readonly #links: Links;
+  readonly #holders: LeaseHolders;
+  /** By the calling node and its number for the call. */
+  readonly #calls = new LinkedMap<string, { isWanted: boolean }>();
+  #lastNumber = 0;
+
+  constructor({ links, holders }: { readonly links: Links; readonly holders: LeaseHolders }) {
+    this.#links = links;
+    this.#holders = holders;
+    this.close = links.serve(SERVICE, async (body, _signal, from) => {
+      const call = this.#calls.get(`${from.id} ${utf8(body, 0, body.length)}`);
+      if (call !== undefined) call.isWanted = false;
+      return NOTHING;
+    });
+  }
+
+  /** On the calling node: makes a call that the leader must get with this number, and reports its answer if `signal` has fired. */
+  async call<T>(leader: Member, signal: AbortSignal, call: (number: number) => Promise<T>): Promise<T> {
+    const number = ++this.#lastNumber;
+    const answer = await call(number);
+    // A leader of 0.7.0 lacks the service, and counts those deliveries.
+    if (signal.aborted) this.#links.call(leader, SERVICE, Buffer.from(String(number))).catch(() => undefined);
+    return answer;
+  }
+
+  /** On the leader: the holder of the leases in a call's answer. A call without a number cannot be given up. */
+  holderOf({ id: node }: Member, number: number | undefined): LeaseHolder {
+    if (number === undefined) return this.#holders.of(node);
+    const call = { isWanted: true };
+    this.#calls.set(`${node} ${number}`, call);
+    this.#calls.trim(CALLS_MAX);
+    return { node, causeOfExpiry: () => (call.isWanted ? this.#holders.causeOfExpiry(node) : 'unsent') };
+  }
+}
