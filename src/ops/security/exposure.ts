@@ -35,7 +35,7 @@ export function warnOfSharedAccess(
   if (users.length === 0) return;
   if (!config.authorization.isolateUsers)
     log.warn(
-      "Users can take each other's client ids and end each other's subscriptions. " +
+      "Users can take each other's client ids, end each other's subscriptions, and copy each other's records through a share group that they manage. " +
         'Set AUTHORIZATION_ISOLATE_USERS=true; see docs/access-rules.md#isolate-users',
     );
   if (oidc.issuer !== '' && !oidc.separateUsers)

@@ -64,8 +64,8 @@ export interface AccessPolicy {
   mayOpen(identity: Identity, vhost: string): boolean;
   /** False if the broker's access rules give the user no right to anything in the virtual host. */
   hasRightIn(identity: Identity, vhost: string): boolean;
-  /** Whether `AUTHORIZATION_ISOLATE_USERS` applies to the user. Absent: it does not. */
-  isolates?(identity: Identity): boolean;
+  /** Whether `AUTHORIZATION_ISOLATE_USERS` applies to the user. */
+  isolates(identity: Identity): boolean;
   /** `resource`: name of a queue or exchange; the default exchange is `amq.default`. */
   allows(identity: Identity, vhost: string, permission: Asked, resource: string): boolean;
   /**
@@ -111,6 +111,7 @@ export const FREE_ACCESS: AccessPolicy = {
   watch: () => () => undefined,
   mayOpen: () => true,
   hasRightIn: () => true,
+  isolates: () => false,
   allows: () => true,
   rulesAllow: () => true,
   managementTags: ({ tags }) => tags,
@@ -127,7 +128,7 @@ export function rulesOnly(all: AccessPolicy): AccessPolicy {
   return {
     ...FREE_ACCESS,
     asksAlways: all.asksAlways,
-    isolates: (identity) => all.isolates?.(identity) === true,
+    isolates: (identity) => all.isolates(identity),
     allows: (...request) => all.rulesAllow(...request),
     rulesAllow: (...request) => all.rulesAllow(...request),
     allowsAnyQueue: (...request) => all.allowsAnyQueue(...request),

@@ -65,6 +65,7 @@ export class LocalAccess implements Omit<
   | 'watch'
   | 'hasRightIn'
   | 'whileReadable'
+  | 'isolates'
   | 'login'
   | 'managementTags'
   | 'sees'

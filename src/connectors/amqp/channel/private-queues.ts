@@ -10,7 +10,7 @@ export function ownerForNew(
   isExclusive: boolean,
 ): string | undefined {
   if (!(access.enforced || access.asksAlways)) return undefined;
-  const isIsolated = access.isolates?.(identity) === true;
+  const isIsolated = access.isolates(identity);
   // An exchange has the same name in the access rules, so it would become private too.
   if (vhost.exchanges.has(name) && !isIsolated) return undefined;
   // Whoever imports or prepares a queue through an API is not its user.

@@ -79,8 +79,7 @@ function toDeclareQueue(host: ChannelHost, name: string, args: MethodArgs<'queue
   // A mere sender could otherwise take the name of a queue before its readers declare it, or make an exchange private.
   const takesExchange = args.exclusive && vhost.exchanges.has(name);
   const mayNameIt =
-    access.isolates?.(identity) !== true ||
-    (!takesExchange && access.rulesAllow(identity, vhost.name, 'read', name));
+    !access.isolates(identity) || (!takesExchange && access.rulesAllow(identity, vhost.name, 'read', name));
   const isTemporary = args.queue === '' || ((args.exclusive || args.autoDelete) && mayNameIt);
   const toCreate = isTemporary ? CONFIGURE_TEMPORARY : 'configure';
   requirePermission(host, exists ? REDECLARE : toCreate, 'queue', name);
