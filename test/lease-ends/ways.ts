@@ -33,7 +33,8 @@ export interface Way {
   readonly appliesTo?: (limit: Limit) => boolean;
   /** It fails the deliveries before the one that it ends by itself. */
   readonly failsEarlier?: true;
-  readonly isSlow?: true;
+  /** CI leaves it out. */
+  readonly isSlow?: boolean;
   end(scene: Scene): Promise<void>;
 }
 
@@ -124,7 +125,14 @@ const askFrozenLeader =
 
 export const WAYS: readonly Way[] = [
   ...(['one node', 'a cluster'] as const).flatMap((place): Way[] => [
-    { cause: 'failed', name: 'a failure', place, effect: 'counts', end: holding((one) => one.fail()) },
+    {
+      cause: 'failed',
+      name: 'a failure',
+      place,
+      isSlow: place === 'a cluster',
+      effect: 'counts',
+      end: holding((one) => one.fail()),
+    },
     {
       cause: 'expired',
       name: 'a deadline',
