@@ -2,6 +2,8 @@
 import { CLIENTS } from './clients/index.js';
 import { compare, Violation } from './compare.js';
 import { excuse } from './known-faults.js';
+import { hasStarted, SHARE_GROUP } from './model/kinds/kafka-share.js';
+import { fillAt, fillOf, QUOTA } from './model/quota.js';
 import { routeName } from './model/kinds/routes.js';
 import { kindName } from './model/model.js';
 import { seenBy } from './model/views.js';
@@ -34,7 +36,11 @@ const queuesHoldTheirMessages: Invariant = async (world) => {
     const channel = model.channel(queue.name);
     if (!counts.has(channel) && model.kind(queue.name).define)
       return new Violation('lost', `${queue.name} no longer exists`);
-    const { ready = 0, inFlight: held = 0, delayed = 0 } = counts.get(channel) ?? {};
+    const { ready: available = 0, inFlight: held = 0, delayed = 0 } = counts.get(channel) ?? {};
+    // A queue that cannot forward its messages delays them between its attempts.
+    const isForwarding =
+      model.kind(queue.name).forwards?.(queue, model) === true && model.ready(queue).length > 0;
+    const ready = isForwarding ? available + delayed : available;
     const inFlight = held - model.copies(queue).filter(({ isLeased }) => isLeased).length;
     if (inFlight < 0) return new Violation('repeated', `${queue.name} has ended a lease early`);
     counts.delete(channel);
@@ -107,11 +113,56 @@ const logsHoldTheirMessages: Invariant = async (world) => {
   return undefined;
 };
 
+interface ShareGroupState {
+  readonly offsets: readonly { readonly lag?: number }[];
+  readonly locks?: readonly { readonly first: number; readonly last: number }[];
+}
+
+/** Each share group has as many unfinished records and as many locks as in the model. */
+const shareGroupsHoldTheirRecords: Invariant = async ({ broker, model }) => {
+  for (const group of model.all(SHARE_GROUP).filter((one) => hasStarted(one, model))) {
+    const { offsets, locks = [] } = await broker.api<ShareGroupState>(
+      'GET',
+      `/resources/kafka-group/${group.name}`,
+    );
+    const lag = offsets.reduce((sum, one) => sum + (one.lag ?? 0), 0);
+    const locked = locks.reduce((sum, { first, last }) => sum + last - first + 1, 0);
+    const copies = model.copies(group);
+    const held = copies.filter(({ isLeased }) => isLeased).length;
+    const text = `${group.name} has a lag of ${lag} with ${locked} locks, but must have ${copies.length} with ${held}`;
+    // The markers of transactions and aborted records count towards the lag until a fetch has passed them.
+    const isExact = !model.transactional.has(group.from!);
+    if (lag < copies.length) return new Violation('lost', text);
+    if (lag > copies.length && isExact) return new Violation('surplus', text);
+    if (locked !== held) return new Violation(locked < held ? 'repeated' : 'restless', text);
+  }
+  return undefined;
+};
+
+/** The nodes of a cluster learn of each other's bytes with a delay, and the next step must meet the quota as the model has it. */
+const nodesKnowTheQuota: Invariant = async ({ broker, model }) => {
+  if (model.cappedStores === 0) return undefined;
+  for (const port of new Set([broker.controller.port('api'), broker.port('api')])) {
+    const page = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+    const used = Number(
+      new RegExp(`storage_quota_used_bytes\\{.*"${QUOTA.name}".*\\} (\\S+)`).exec(page)?.[1],
+    );
+    if (Number.isNaN(used) || fillAt(used) !== fillOf(model))
+      return new Violation(
+        'misreported',
+        `The quota counts ${used} bytes, but must be at '${fillOf(model)}'`,
+      );
+  }
+  return undefined;
+};
+
 const INVARIANTS: readonly Invariant[] = [
   queuesHoldTheirMessages,
   routesHaveCaughtUp,
   outboxesAreEmpty,
   logsHoldTheirMessages,
+  shareGroupsHoldTheirRecords,
+  nodesKnowTheQuota,
   checkTestKit,
 ];
 

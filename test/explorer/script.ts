@@ -2,6 +2,7 @@
 import type { Filter, Options } from './options.js';
 import type { Busy, Retirement } from './race-script.js';
 import type { RouteOptions, RouteSteps } from './route-script.js';
+import type { ShareOptions } from './share-options.js';
 import type { Varied } from './variations/table.js';
 
 export type Protocol = 'aws' | 'pubsub' | 'amqp' | 'servicebus' | 'kafka' | 'mqtt' | 'native';
@@ -61,37 +62,38 @@ export interface Message extends Optional<
 
 /** Each kind uses some of these. */
 export type Settings = Optional<
-  Options & {
-    /** The variety within the kind, such as `quorum`, `fanout` or `raw`. */
-    type: string;
-    from: string;
-    to: string;
-    route: RouteOptions;
-    deadLetter: string;
-    filter: Filter;
-    key: string;
-    maxDeliveries: number;
-    maxLength: number;
-    maxBytes: number;
-    partitions: number;
-    ttlMinutes: number;
-    delayMinutes: number;
-    idleMinutes: number;
-    rejectsWhenFull: boolean;
-    keepsExpired: boolean;
-    /** A seek can bring acknowledged messages back. */
-    keepsAcked: boolean;
-    /** A released message waits this long at first, and then longer. */
-    retryMinutes: number;
-    deduplicates: boolean;
-    /** It delivers by message group, ordering key or session. */
-    isGrouped: boolean;
-    /** The message groups of an AMQP queue, by routing key or by the header `colour`. */
-    groups: 'ordered' | 'fair';
-    groupsByColour: boolean;
-    /** A route reads `topic/#` instead of the MQTT topic alone. */
-    isWide: boolean;
-  }
+  Options &
+    ShareOptions & {
+      /** The variety within the kind, such as `quorum`, `fanout` or `raw`. */
+      type: string;
+      from: string;
+      to: string;
+      route: RouteOptions;
+      deadLetter: string;
+      filter: Filter;
+      key: string;
+      maxDeliveries: number;
+      maxLength: number;
+      maxBytes: number;
+      partitions: number;
+      ttlMinutes: number;
+      delayMinutes: number;
+      idleMinutes: number;
+      rejectsWhenFull: boolean;
+      keepsExpired: boolean;
+      /** A seek can bring acknowledged messages back. */
+      keepsAcked: boolean;
+      /** A released message waits this long at first, and then longer. */
+      retryMinutes: number;
+      deduplicates: boolean;
+      /** It delivers by message group, ordering key or session. */
+      isGrouped: boolean;
+      /** The message groups of an AMQP queue, by routing key or by the header `colour`. */
+      groups: 'ordered' | 'fair';
+      groupsByColour: boolean;
+      /** A route reads `topic/#` instead of the MQTT topic alone. */
+      isWide: boolean;
+    }
 >;
 
 export interface Resource extends Settings {

@@ -89,7 +89,10 @@ async function checkIdle(world: World, queues: readonly Resource[]): Promise<voi
     .all('kafka-topic')
     .some((topic) => model.notes(topic).has('has groups') || model.usedNames.has(topic.name));
   if (isEmpty && !mayLag) return expectAnswer(world, 'idle', {}, true);
-  const busy = queues.filter((queue) => model.ready(queue).some(({ wasDeadLetter }) => !wasDeadLetter));
+  // Delayed messages do not count, and a queue that cannot forward its messages delays them.
+  const busy = queues
+    .filter((queue) => !model.kind(queue.name).forwards?.(queue, model))
+    .filter((queue) => model.ready(queue).some(({ wasDeadLetter }) => !wasDeadLetter));
   await Promise.all(
     busy.map(({ name }) => expectAnswer(world, 'idle', { channel: model.channel(name) }, false)),
   );

@@ -3,10 +3,19 @@ import type { KafkaCluster, KafkaDelivery } from '../../rig/clients/kafka-cluste
 import { kafka } from '../../rig/clients/kafka.js';
 import { defined } from '../../rig/clients/parts.js';
 import { Violation, type Received } from '../compare.js';
-import { TIMES } from '../model/kinds/kafka.js';
-import { fromBytes, toBytes, type Message, type Resource, type Step } from '../script.js';
+import { TIMES } from '../model/kinds/kafka-times.js';
+import {
+  fromBytes,
+  outcomeOf,
+  toBytes,
+  type Message,
+  type Outcome,
+  type Resource,
+  type Step,
+} from '../script.js';
 import type { World } from '../world/world.js';
-import { oneByOne, together, type Client } from './client.js';
+import { oneByOne, together, type Client, type Receiving } from './client.js';
+import { kafkaWire, ShareConsumer, type AcknowledgeType } from './kafka-share.js';
 import { decode, encode } from './messages.js';
 import { translate } from './translate.js';
 
@@ -58,7 +67,32 @@ async function readPartition(
 
 const plain = translate({ protocol: kafka, encode: encodeRecord });
 
+const ACKNOWLEDGEMENTS: Partial<Record<Outcome, AcknowledgeType>> = {
+  ack: 'accept',
+  release: 'release',
+  reject: 'reject',
+};
+
+/** A new member of a share group takes the records. It stays connected if it keeps some. */
+async function receiveShared(
+  world: World,
+  { from, outcomes, count, isPartial, received }: Receiving,
+): Promise<void> {
+  const stays = outcomes.includes('hold') || outcomes.includes('expire');
+  const { wire, cut } = await (stays ? world.connectUntilEnd(kafkaWire) : world.connect(kafkaWire));
+  const member = await new ShareConsumer(wire, from.name).join(world, from.from!);
+  const taken: KafkaDelivery[] = [];
+  await member.take(world, count, isPartial, taken).finally(() => received.push(...taken.map(decodeRecord)));
+  const typeOf = (one: KafkaDelivery) => ACKNOWLEDGEMENTS[outcomeOf(outcomes, decodeRecord(one))];
+  await member.acknowledge(taken.filter(typeOf), (one) => typeOf(one)!);
+  if (stays) return;
+  if (!outcomes.includes('cut')) await member.leave();
+  cut();
+}
+
 export const kafkaClient: Client = {
+  receive: receiveShared,
+
   send(world, send) {
     const { to, messages, ending } = send;
     if (ending === undefined) return plain.send(world, send);

@@ -3,6 +3,7 @@ import rhea from 'rhea';
 import { amqp } from '../../rig/clients/amqp.js';
 import { encode, type Amqp10Delivery } from '../../rig/clients/amqp10-peer.js';
 import { amqp10, amqp10Anonymous } from '../../rig/clients/amqp10.js';
+import { isSince } from '../model/rabbitmq.js';
 import { declare, holds } from './amqp.js';
 import { check, messages, type Conversation, type Talk } from './talk.js';
 
@@ -23,10 +24,12 @@ async function outcomes(t: Talk): Promise<void> {
     await nextTurn();
     return got!.transfer;
   };
+  // From 4.0 a quorum queue has a delivery limit, towards which every return counts until 4.3.
+  const each = Number(isSince(t.world.model, 4.0) && !isSince(t.world.model, 4.3));
   (await next(0)).release();
-  (await next(0)).modified({ delivery_failed: false });
-  (await next(0)).modified({ delivery_failed: true, message_annotations: { 'x-note': 'v' } });
-  (await next(1)).modified({ undeliverable_here: true });
+  (await next(each)).modified({ delivery_failed: false });
+  (await next(2 * each)).modified({ delivery_failed: true, message_annotations: { 'x-note': 'v' } });
+  (await next(2 * each + 1)).modified({ undeliverable_here: true });
   check('An annotation', (await holds(t, old, dead, 'a'))[0]!.attributes['x-note'], 'v');
 }
 

@@ -19,7 +19,7 @@ export const EXEMPT: Readonly<Record<string, readonly string[]>> = {
     ...fields('kafka-topic configs.compression.', 'type gzip.level lz4.level zstd.level'),
     ...fields(
       'kafka-topic configs.',
-      'errors file flush follower index leader local preallocate remote unclean',
+      'file flush follower index leader local preallocate remote unclean',
     ),
     ...fields('kafka-topic configs.', 'max.decompressed min.insync segment.index segment.jitter'),
   ],

@@ -1,6 +1,7 @@
 /* Uses a system so that each of its settings makes a difference to what a client receives. */
 import { ABILITIES } from '../model/abilities.js';
 import { assume } from '../model/copy.js';
+import { isShareGroup } from '../model/kinds/kafka-share.js';
 import { kindName } from '../model/model.js';
 import type { Message, Outcome, Resource, Step } from '../script.js';
 import type { Builder } from './builder.js';
@@ -31,7 +32,8 @@ export function ordinary(number: number, { body, attributes, id }: Message): Par
   };
 }
 
-const queuesOf = (b: Builder): Resource[] => b.existing(({ role }) => role === 'queue' || role === 'alias');
+const queuesOf = (b: Builder): Resource[] =>
+  b.existing(({ role }, self) => role === 'queue' || role === 'alias' || isShareGroup(self));
 
 /** Gives a topic a subscriber with a queue of its own. A plain one gets every message. */
 export function subscribe(b: Builder, from: string, isPlain = false): string {

@@ -1,7 +1,7 @@
 import { ABILITIES } from '../model/abilities.js';
 import { FIELDS, OVERHEAD_BYTES_MAX } from '../model/copy.js';
 import { COLOURS, SIZES, TOTALS } from '../model/filters.js';
-import { TIMES } from '../model/kinds/kafka.js';
+import { TIMES } from '../model/kinds/kafka-times.js';
 import { DURATIONS, kindName, type Dice, type Kind } from '../model/model.js';
 import {
   fromBytes,

@@ -4,10 +4,11 @@ import { beforeAll, expect, it } from 'vitest';
 import { findAttribute, type Copy } from '../model/copy.js';
 import { KINDS } from '../model/kinds/index.js';
 import { kindName, Model } from '../model/model.js';
+import { fillOf } from '../model/quota.js';
 import { isExpired } from '../model/rabbitmq.js';
 import { BYTE_ORDER_MARK } from '../model/routes/filter.js';
 import { predict } from '../model/steps.js';
-import type { Script, Step } from '../script.js';
+import type { ClientName, Script, Step } from '../script.js';
 import { GENERATED_KINDS } from './builder.js';
 import { hasRestarts } from './compose.js';
 import { Scripts } from './scripts.js';
@@ -15,8 +16,8 @@ import { SHAPES } from './shapes/index.js';
 
 const CYCLES = 4;
 
-/** `got` has the messages that clients read in this step. */
-type Witness = (got: readonly Copy[], step: Step, model: Model) => boolean;
+/** `got` has the messages that clients read in this step, also from logs. `received` has only those of the step's own client. */
+type Witness = (got: readonly Copy[], step: Step, model: Model, received: readonly Copy[]) => boolean;
 
 const gets =
   (test: (copy: Copy, model: Model) => unknown): Witness =>
@@ -24,6 +25,14 @@ const gets =
     got.some((copy) => test(copy, model));
 const hasRoute = (model: Model, test: (options: NonNullable<Step<'create'>['route']>) => unknown): boolean =>
   model.all('route').some(({ route = {} }) => test(route));
+const hasDeadLetterText =
+  (text: string) =>
+  (copy: Copy): boolean | undefined =>
+    findAttribute(copy, '__dlq.errors.message')?.[1].includes(text);
+const isRefused =
+  (via: ClientName): Witness =>
+  (_got, step, model) =>
+    step.do === 'send' && step.via === via && model.moves === 0 && fillOf(model) === 'full';
 
 const WITNESSES: readonly (readonly [shape: string, what: string, Witness])[] = [
   [
@@ -52,6 +61,15 @@ const WITNESSES: readonly (readonly [shape: string, what: string, Witness])[] = 
     'states limits restarted',
     'reaches a limit after a restart',
     gets((one, model) => one.wasDeadLetter && model.arrivals.restartedIn),
+  ],
+  [
+    'states limits restarted',
+    'spares a last delivery whose lease has outlasted the broker',
+    (_got, step, model, received) =>
+      step.do === 'receive' &&
+      kindName(step.from) === 'sqs-queue' &&
+      model.now > 0 &&
+      received.filter((one) => one.deliveryCount === 1).length === 2,
   ],
   ['retries', 'reaches the delivery limit', gets((one) => one.wasDeadLetter)],
   [
@@ -151,6 +169,76 @@ const WITNESSES: readonly (readonly [shape: string, what: string, Witness])[] = 
     'takes the highest priority first',
     (got) => got.length > 1 && got.every((one) => Number(one.priority) > 4),
   ],
+  ['shareGroups limits', 'dead-letters a rejected record', gets(hasDeadLetterText('rejected'))],
+  ['shareGroups limits', 'reaches the delivery limit', gets(hasDeadLetterText('count exceeded'))],
+  [
+    'shareGroups locks',
+    'reads past a held record',
+    (got, step, model) =>
+      step.do === 'receive' &&
+      step.outcomes.join() === 'ack' &&
+      got.length > 0 &&
+      model.copies(model.get(step.from)).some((one) => one.isLeased),
+  ],
+  [
+    'shareGroups locks',
+    'dead-letters a record when its lock expires',
+    (_got, step, model) => step.do === 'advance' && model.stores > 0 && model.moves > 0,
+  ],
+  ...['killed', 'restarted'].map((how): [string, string, Witness] => [
+    `shareGroups locks ${how}`,
+    'repeats a last delivery',
+    (got, step, model) =>
+      step.do === 'receive' &&
+      model.arrivals.restartedIn > 0 &&
+      got.some((one) => one.deliveryCount === 1 && /#1\b/.test(one.body!)),
+  ]),
+  [
+    'shareGroups start',
+    'skips only the old records before the first recent one',
+    (_got, step, model, received) =>
+      step.do === 'receive' && model.get(step.from).startsAt === 'recent' && received.length === 4,
+  ],
+  [
+    'shareGroups isolation',
+    'delivers a record that the topic does not show',
+    (_got, step, model, received) =>
+      step.do === 'receive' &&
+      received.some(
+        ({ body }) => !model.copies(model.get(model.get(step.from).from)).some((one) => one.body === body),
+      ),
+  ],
+  [
+    'shareGroups routed',
+    'routes the dead letter of a routed record',
+    gets((one) => one.wasDeadLetter && one.hops === 1 && one.protocols.length > 2),
+  ],
+  ...(
+    ['sqs', 'amqp', 'amqp10', 'stomp', 'servicebus', 'servicebus-jms', 'kafka', 'native', 'admin'] as const
+  ).map((via) => ['quotas queues', `refuses a send of ${via}`, isRefused(via)] as const),
+  ...(['sns', 'eventbridge', 'pubsub', 'amqp', 'servicebus', 'mqtt'] as const).map(
+    (via) => ['quotas topics', `refuses a send of ${via}`, isRefused(via)] as const,
+  ),
+  [
+    'quotas moves',
+    'holds back routes, and moves messages within the quota',
+    (_got, step, model) =>
+      step.do === 'create' &&
+      fillOf(model) === 'full' &&
+      model.moves > 0 &&
+      model.all('route').some((route) => model.copies(route).length > 0),
+  ],
+  [
+    'quotas moves twice',
+    'holds back a route within the quota',
+    (_got, step, model) =>
+      step.do === 'create' && fillOf(model) === 'twice' && model.copies({ name: step.from! }).length > 0,
+  ],
+  [
+    'quotas deadLetters',
+    'stores dead letters in a full quota',
+    (_got, step, model) => step.do === 'receive' && fillOf(model) !== 'room' && model.moves > 0,
+  ],
   ['circle queue', 'reaches the limit on hops', gets(({ hops }) => hops === 17)],
 ];
 
@@ -170,7 +258,7 @@ function occurs(shape: string, witness: Witness): boolean {
       return script.steps.some((step) => {
         const { received = [] } = predict(model, step);
         const logs = model.all().filter(({ name }) => model.kind(name).role === 'log');
-        return witness([...received, ...logs.flatMap((log) => model.copies(log))], step, model);
+        return witness([...received, ...logs.flatMap((log) => model.copies(log))], step, model, received);
       });
     });
 }

@@ -81,6 +81,8 @@ export interface Copy
       wasDelivered: boolean;
       /** A receiver holds it until `dueAt`. */
       isLeased: boolean;
+      /** The broker has stopped or crashed during its lease. */
+      isInterrupted: boolean;
       /** The dead letter that it becomes once a queue takes it. */
       heldAs: Copy;
       /** The oldest comes first. */

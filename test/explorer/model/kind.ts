@@ -45,6 +45,8 @@ export interface KindOf<Model> {
   onDelete?(self: Resource, model: Model): void;
   /** A client's message was refused. */
   onRefused?(self: Resource, copy: Copy, model: Model): void;
+  /** A transaction with these messages was not committed. */
+  onAborted?(self: Resource, copies: readonly Copy[], model: Model): void;
   /** Higher priorities are delivered first, and equal ones in the order of their arrival. Undefined: only lanes have an order. */
   priorityOf?(self: Resource, copy: Copy, model: Model): number | undefined;
   /** Calls `assume` for what must hold after every step. */

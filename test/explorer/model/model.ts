@@ -1,6 +1,7 @@
 import type { Resource, Setup } from '../script.js';
 import { asDeadLetter, assume, unordered, type Copy, type Death } from './copy.js';
 import { Arrivals } from './arrivals.js';
+import { isCapped, noteCapped } from './quota.js';
 import { REFERENCES, type DiceOf, type KindOf } from './kind.js';
 
 export type Dice = DiceOf<Model>;
@@ -31,6 +32,8 @@ export class Model {
   readonly usedAt = new Map<string, number>();
   /** The targets of aborted transactions, whose records take room in a Kafka topic. */
   readonly aborted = new Set<string>();
+  /** The targets of all transactions. */
+  readonly transactional = new Set<string>();
   /** The names that an earlier resource has had. */
   readonly usedNames = new Set<string>();
   /** The queues that the broker must delete by itself in this step. */
@@ -38,6 +41,8 @@ export class Model {
   readonly arrivals = new Arrivals();
   /** The resources that messages have left in this step. */
   readonly emptied = new Set<string>();
+  /** The messages that have ever been stored under the storage quota. */
+  cappedStores = 0;
   now = 0;
   step = 0;
   /** The ends of remote shovels cannot be reached. */
@@ -182,6 +187,7 @@ export class Model {
 
   store(self: Resource, given: Copy): void {
     const kind = this.kind(self.name);
+    if (isCapped(self)) noteCapped(self, given, this);
     const keeps = kind.role === 'queue' || kind.role === 'log';
     const here = keeps ? this.#visiting(self, given) : given;
     const copy = keeps && !kind.forwards?.(self, this) ? this.arrive(here) : here;
@@ -202,6 +208,7 @@ export class Model {
       storedAt: this.now,
       deliveries: 0,
       wasDelivered: false,
+      isInterrupted: undefined,
       serial: ++this.stores,
       rank: priority === undefined ? undefined : this.step - priority * RANKS_PER_PRIORITY,
       committedBy: undefined,

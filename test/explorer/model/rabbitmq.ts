@@ -42,8 +42,10 @@ export function isReturn(
   model: Model,
 ): boolean {
   if (queue.type !== 'quorum' || via !== 'amqp') return false;
-  if (outcome === 'overstay') return isSince(model, 4.3);
-  return outcome === 'release' && (queue.retryMinutes !== undefined || isSince(model, 4.3));
+  return (
+    (outcome === 'release' || outcome === 'overstay') &&
+    (queue.retryMinutes !== undefined || isSince(model, 4.3))
+  );
 }
 
 /** Where a requeued message stands in its AMQP queue. */

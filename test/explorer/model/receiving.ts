@@ -14,6 +14,7 @@ import { ABILITIES } from './abilities.js';
 import { assume, firstOf, MIB, unordered, type Copy } from './copy.js';
 import { RETRY_MINUTES_MAX } from './kinds/amqp-definitions.js';
 import { groupOf, isOverLimit } from './kinds/amqp.js';
+import { DEFAULT_SHARE_DELIVERIES, hasStarted, isShareGroup, startReading } from './kinds/kafka-share.js';
 import { kindName, type Model } from './model.js';
 import {
   deliveryLimitOf,
@@ -40,7 +41,7 @@ interface Settlement {
 /** Where a returned message stands. */
 function placed(model: Model, queue: Resource, copy: Copy, { outcome, via }: Settlement): Copy {
   const { protocol } = model.kind(queue.name);
-  if (queue.isGrouped) return copy;
+  if (queue.isGrouped || isShareGroup(queue)) return copy;
   if (via === undefined || ABILITIES[via].protocol !== protocol) return unordered(copy);
   if (kindName(queue.name) === 'amqp-queue') return requeued(queue, copy, outcome, model);
   // KubeMQ's nack moves a message to the tail.
@@ -65,7 +66,8 @@ function settle(model: Model, queue: Resource, copy: Copy, settlement: Settlemen
   const retryMinutes = protocol === 'pubsub' || queue.type === 'quorum' ? queue.retryMinutes : undefined;
   const postponed = outcome === 'postpone' ? POSTPONE_MINUTES : undefined;
   if (outcome === 'hold' || (postponed && protocol !== 'native')) {
-    assume(!retryMinutes && !model.setup.isCluster && copy.expiresAt === Infinity, 'only the lease ends');
+    const isLasting = !model.setup.isCluster || isShareGroup(queue);
+    assume(!retryMinutes && isLasting && copy.expiresAt === Infinity, 'only the lease ends');
     model.copies(queue).push({
       ...copy,
       isLeased: true,
@@ -78,9 +80,14 @@ function settle(model: Model, queue: Resource, copy: Copy, settlement: Settlemen
     'the number of deliveries is known',
   );
   const cause = isReturn(queue, via, outcome, model) ? 'returned' : 'failed';
-  const deliveries = copy.deliveries === undefined ? undefined : copy.deliveries + Number(cause === 'failed');
-  const isSpent = (deliveries ?? 0) >= deliveryLimitOf(queue, model);
-  if (isSpent && model.kind(queue.name).isLimitSuspended?.(queue, model) !== true) {
+  const counted = copy.deliveries === undefined ? undefined : copy.deliveries + Number(cause === 'failed');
+  const limit = isShareGroup(queue)
+    ? (queue.maxDeliveries ?? DEFAULT_SHARE_DELIVERIES)
+    : deliveryLimitOf(queue, model);
+  const isSpent = (counted ?? 0) >= limit && model.kind(queue.name).isLimitSuspended?.(queue, model) !== true;
+  // A lease that has outlasted a stop or a crash counts, unless it was the last delivery.
+  const deliveries = isSpent ? copy.deliveries : counted;
+  if (isSpent && !copy.isInterrupted) {
     model.deadLetter(queue, copy, 'deliveries');
     return;
   }
@@ -88,7 +95,12 @@ function settle(model: Model, queue: Resource, copy: Copy, settlement: Settlemen
     protocol !== 'mqtt' || copy.expiresAt === Infinity,
     'no MQTT message expires after its delivery has begun',
   );
-  const returned = { ...placed(model, queue, copy, settlement), deliveries, wasDelivered: true };
+  const returned = {
+    ...placed(model, queue, copy, settlement),
+    deliveries,
+    wasDelivered: true,
+    isInterrupted: undefined,
+  };
   if (retryMinutes && (queue.retries ?? cause) === cause) {
     assume(model.during !== 'jump' && copy.expiresAt === Infinity, 'a retry is the only timer');
     // Pub/Sub's longest back-off is ten minutes.
@@ -128,6 +140,9 @@ function unblocked(model: Model, queue: Resource, isAcked: boolean): Copy[] {
 
 export function receive(model: Model, { from, via, outcomes, count }: Step<'receive'>): Copy[] {
   const queue = model.real(from);
+  assume(isShareGroup(queue) === (via === 'kafka'), 'a share group has the only Kafka clients that settle');
+  const isFirstFetch = isShareGroup(queue) && !hasStarted(queue, model);
+  if (isFirstFetch) startReading(queue, model);
   const blocked = queue.isGrouped ? model.copies(queue).filter((copy) => blocksGroup(copy, model)) : [];
   assume(blocked.length === 0 || model.copies(queue).every(({ hops }) => hops === 0), 'the groups are known');
   const first = firstOf(
@@ -165,7 +180,9 @@ export function receive(model: Model, { from, via, outcomes, count }: Step<'rece
   if (from === queue.name) model.usedAt.set(from, model.now);
   const isAcked = outcomes.join() === 'ack';
   assume(
-    taken.length > 0 && outcomes.length > 0 && model.movers(queue).length === 0,
+    (taken.length > 0 || (isFirstFetch && count === undefined)) &&
+      outcomes.length > 0 &&
+      model.movers(queue).length === 0,
     'the client alone gets some messages',
   );
   assume(

@@ -5,6 +5,8 @@ import { ABILITIES } from './abilities.js';
 import { assume, exceeds, MIB, type Copy } from './copy.js';
 import { REFERENCES } from './kind.js';
 import { kindName, type Model } from './model.js';
+import { interruptMembers } from './kinds/kafka-share.js';
+import { isRefusedByQuota } from './quota.js';
 import { assumeBusy, assumeRetirement } from './races.js';
 import { advance, blocksGroup, comeToRest, receive } from './receiving.js';
 import { consume, redrive, seek, snapshot } from './replays.js';
@@ -87,24 +89,34 @@ function send(model: Model, { to, via, ending, messages }: Send): Prediction {
       copies.every((one) => exceeds(one, MIB, 'all') === exceeds(one, MIB, 'body')),
       'the body decides',
     );
+  const isOverQuota = isRefusedByQuota(target, model);
+  assume(
+    !isOverQuota || kindName(to) !== 'mqtt-topic' || via !== 'amqp' || model.setup.hasBridge,
+    'the bridge is on',
+  );
   if (isTransaction(ending)) {
     assume(
       target.type !== 'compact' && !target.rejectsWhenFull,
       'a transaction meets neither compaction nor a full queue',
     );
-    const isStored = !copies.some((copy) => model.refuses(to, copy)) && ending === 'commit';
+    model.transactional.add(to);
+    const isStored = !isOverQuota && !copies.some((copy) => model.refuses(to, copy)) && ending === 'commit';
     if (isStored) for (const copy of copies) model.publish(to, copy);
-    else model.aborted.add(to);
+    else {
+      model.aborted.add(to);
+      if (!isOverQuota) model.kind(to).onAborted?.(target, copies, model);
+    }
     return { confirmed: copies.map(() => isStored) };
   }
   const confirmed = copies.map((copy) => {
-    const isRefused = model.refuses(to, copy);
+    assume(isRefusedByQuota(target, model) === isOverQuota, 'only the last message crosses the quota');
+    const isRefused = isOverQuota || model.refuses(to, copy);
     if (ending !== undefined) {
       assume(!isRefused && model.during !== 'crash', 'an unconfirmed message is taken');
       assume(ending !== 'will' || !copy.body?.includes('dots>'), 'a will is small');
       model.visibly(() => model.publish(to, copy));
-    } else if (isRefused) model.kind(to).onRefused?.(target, copy, model);
-    else model.publish(to, copy);
+    } else if (!isRefused) model.publish(to, copy);
+    else if (!isOverQuota) model.kind(to).onRefused?.(target, copy, model);
     return !isRefused;
   });
   return { confirmed };
@@ -112,6 +124,11 @@ function send(model: Model, { to, via, ending, messages }: Send): Prediction {
 
 function resourceIn({ do: _, ...resource }: Step<'create' | 'edit'>): Resource {
   return resource;
+}
+
+function interruptLeases(model: Model, isKill: boolean): void {
+  interruptMembers(model, isKill);
+  for (const self of model.all()) model.update(self, ({ isLeased }) => ({ isInterrupted: isLeased }));
 }
 
 const EFFECTS: { readonly [Name in StepName]: (model: Model, step: Step<Name>) => Prediction } = {
@@ -236,6 +253,7 @@ const EFFECTS: { readonly [Name in StepName]: (model: Model, step: Step<Name>) =
   }),
   restart(model, { declare, ...busy }) {
     assumeBusy(model, busy, false);
+    interruptLeases(model, false);
     if (declare === undefined) return {};
     if (model.has(declare.name)) assumeEditable(model, declare);
     assume(!declare.usesPolicy && !declare.hasSchema && !declare.isTransient, 'the file has all of it');
@@ -244,6 +262,7 @@ const EFFECTS: { readonly [Name in StepName]: (model: Model, step: Step<Name>) =
   },
   kill(model, { after, ...busy }) {
     assumeBusy(model, busy, true);
+    interruptLeases(model, true);
     // The client looks its target up in the model, which has already taken this step.
     const isGone = after !== undefined && model.has(after.to) && model.get(after.to).isTransient === true;
     assume(!isGone, 'the target of the last send outlives the kill');

@@ -1,5 +1,7 @@
 /* Creates, changes and deletes the model's resources in the broker. The admin API runs each protocol's own operation. */
 import { addBodyParameters, confirmSubscription } from '../clients/aws.js';
+import { configureGroup, deleteGroup } from '../clients/kafka-share.js';
+import { isShareGroup } from '../model/kinds/kafka-share.js';
 import { routeName } from '../model/kinds/routes.js';
 import { createSchema, deleteSnapshot } from '../clients/pubsub.js';
 import { kindName } from '../model/model.js';
@@ -18,6 +20,7 @@ const API_KINDS: Readonly<Record<string, string>> = {
   'sns-webhook': 'sns-subscription',
   'servicebus-dead-letters': 'servicebus-dead-letter-queue',
   'eventbridge-timer': 'eventbridge-rule',
+  'kafka-share-group': 'kafka-group',
   'mqtt-binding': 'amqp-binding',
 };
 
@@ -87,7 +90,7 @@ export async function createResource(world: World, self: Resource): Promise<void
   const { broker, model } = world;
   const kind = kindName(self.name);
   const definition = define(world, self);
-  if (kind === 'amqp-policy') return editResource(world, self);
+  if (kind === 'amqp-policy' || isShareGroup(self)) return editResource(world, self);
   if (kind === 'amqp-shovel') return createShovel(world, self);
   if (self.hasSchema) await createSchema(world);
   const policy = model.kind(self.name).policy?.(self);
@@ -113,6 +116,7 @@ export async function editResource(world: World, self: Resource): Promise<void> 
   const definition = define(world, self);
   if (kindName(self.name) === 'amqp-policy')
     await world.broker.manage('PUT', `/policies/%2F/${self.name}`, definition);
+  else if (isShareGroup(self)) await configureGroup(world, self.name, definition!['configs'] as object);
   else await world.broker.api('PATCH', await findPath(world, self), definition);
 }
 
@@ -130,6 +134,7 @@ export async function deleteResource(world: World, self: Resource): Promise<void
   if (kindName(self.name) === 'amqp-policy') await broker.manage('DELETE', `/policies/%2F/${self.name}`);
   else if (kindName(self.name) === 'amqp-shovel')
     await broker.manage('DELETE', `/parameters/shovel/%2F/${self.name}`);
+  else if (isShareGroup(self)) await deleteGroup(world, self.name);
   else if (kind.define) await broker.api('DELETE', await findPath(world, self));
   if (kind.role === 'alias') await broker.api('DELETE', `/aliases/${model.channel(self.name)}`);
 }

@@ -34,6 +34,7 @@ export class World {
   /** The model's content of each log when a client last read it. */
   readonly readLogs = new Map<string, string>();
   readonly #clients: Connected[] = [];
+  readonly #lasting: Connected[] = [];
   readonly #shared = new Map<unknown, Connected>();
   #spare: World | undefined;
   #isClosed = false;
@@ -50,6 +51,13 @@ export class World {
     const client = await protocol.connect(this.broker);
     this.#clients.push(client);
     if (protocol.guarantees?.settlesAnywhere) this.#shared.set(protocol, client);
+    return client;
+  }
+
+  /** A client that `cutClients` leaves alone, so that it is still connected when the broker stops. */
+  async connectUntilEnd<C extends Connected>(protocol: Connector<C>): Promise<C> {
+    const client = await protocol.connect(this.broker);
+    this.#lasting.push(client);
     return client;
   }
 
@@ -78,10 +86,18 @@ export class World {
     return (this.#spare ??= new World(this.broker.spare(settings), this.rules));
   }
 
+  /** Ends the spare world and its broker, so that the next one can have other settings. */
+  async removeSpare(): Promise<void> {
+    this.#spare?.close();
+    this.#spare = undefined;
+    await this.broker.removeSpare();
+  }
+
   close(): void {
     this.#spare?.close();
     this.#isClosed = true;
     for (const server of [this.webhooks, ...Object.values(this.proxies)]) server.close();
+    for (const client of this.#lasting) client.cut();
     this.cutClients();
   }
 

@@ -28,6 +28,7 @@ export function parentFor(b: Builder, kind: string): Settings {
 export function single(b: Builder, kind: string): void {
   const name = b.newName(kind);
   if (kind === 'amqp-policy') b.vary('amqp-queue');
+  if (kind === 'kafka-share-group') b.create('kafka-topic', { partitions: b.maybe(3) });
   b.attempt(() => ({ do: 'create', ...b.draft(kind), name }));
   if (kind === 'eventbridge-destination') b.vary('eventbridge-rule', { to: name });
   if (kind === 'scheduler-group') b.vary('scheduler-schedule', { from: name });

@@ -1,13 +1,16 @@
 import { CONVERSATIONS } from '../../conversations/index.js';
+import { QUOTA_SETTINGS } from '../../model/quota.js';
 import { VERSION_SETTING } from '../../model/rabbitmq.js';
 import type { Setup } from '../../script.js';
 import { GENERATED_KINDS, type Builder } from '../builder.js';
 import { SUBSCRIBERS } from '../exercise.js';
 import * as applications from './applications.js';
 import * as options from './options.js';
+import { QUOTA_VARIETIES, quotas } from './quotas.js';
 import * as races from './races.js';
 import * as rare from './rare-options.js';
 import * as routes from './routes.js';
+import { SHARE_VARIETIES, shareGroups } from './shares.js';
 import { GROUPS, states } from './states.js';
 import { versions } from './versions.js';
 import { everyEnd, WAYS } from './ways.js';
@@ -100,6 +103,8 @@ const FAMILIES: readonly Family[] = [
   [routes.conversion, ['encode', 'keepTypes']],
   [routes.circle, ['topic', 'queue']],
   [versions, ['3.13', '4.0', '4.2', '4.3', '4.4'], (version) => ({ [VERSION_SETTING]: version })],
+  [shareGroups, SHARE_VARIETIES],
+  [quotas, QUOTA_VARIETIES, () => QUOTA_SETTINGS],
   [races.busyStop, [...times(3, 'restart'), 'kill']],
   [
     races.retirement,

@@ -1,7 +1,7 @@
 /* Systems for the options that have an effect only together with certain messages or steps. */
 import { COLOURS, filtersIn, SIZES, TOTALS } from '../../model/filters.js';
 import { TOPIC_KEYS } from '../../model/kinds/amqp-links.js';
-import { TIMES } from '../../model/kinds/kafka.js';
+import { TIMES } from '../../model/kinds/kafka-times.js';
 import { CORRELATED_FIELDS } from '../../model/kinds/service-bus-rules.js';
 import { DAY_MINUTES, type Attribute, type Message, type Settings } from '../../script.js';
 import type { Builder } from '../builder.js';

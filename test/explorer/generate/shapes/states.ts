@@ -24,6 +24,18 @@ function* mixed(b: Builder, kind: string, operation?: 'purge' | 'delete'): Syste
   send(b, name);
 }
 
+/** One message is on its last delivery and one on its first when their leases run out. A restart in between spares the last. */
+function* lastLease(b: Builder): System {
+  const name = create(b, 'sqs-queue', { deadLetter: b.create('sqs-queue'), maxDeliveries: 2 });
+  send(b, name);
+  settle(b, name, 'release');
+  send(b, name);
+  settle(b, name, 'hold');
+  yield;
+  yield;
+  settle(b, name, 'release');
+}
+
 /** Messages with different numbers of deliveries reach their limit, and get all attempts again after a redrive. */
 function* counted(b: Builder, kind: string, settings: Settings = {}): System {
   const deadLetter = kind.startsWith('servicebus') ? undefined : b.create(kind, settings);
@@ -261,6 +273,7 @@ export const GROUPS: Readonly<Record<string, (b: Builder) => System[]>> = {
     ...['sqs-queue', 'native-queue', 'servicebus-queue'].map((kind) => counted(b, kind)),
     counted(b, 'sqs-queue', { isGrouped: true }),
     uncounted(b),
+    lastLease(b),
     aliased(b),
     ...['amqp-exchange', 'mqtt-topic'].map((kind) => shared(b, kind)),
     counted(b, 'amqp-queue', { type: 'quorum' }),

@@ -55,7 +55,6 @@ function requeues(b: Builder): void {
 function countedDeliveries(b: Builder): void {
   const deadLetter = b.create('amqp-queue');
   for (const outcome of ['release', 'overstay', 'close'] as const) {
-    if (outcome === 'overstay' && isSince(b.model, 4.3)) continue;
     const queue = quorumQueue(b, { maxDeliveries: 2, deadLetter });
     sendEach(b, queue, [{}, {}]);
     for (let i = 0; i < 3; i++) settle(b, queue, outcome);

@@ -1,6 +1,6 @@
 /* Every setting of a target must apply, and every property must last, whichever way a message has come. These are groups of `states`. */
 import { kindName } from '../../model/model.js';
-import { TIMES } from '../../model/kinds/kafka.js';
+import { TIMES } from '../../model/kinds/kafka-times.js';
 import type { Message, Outcome, Settings } from '../../script.js';
 import type { Builder } from '../builder.js';
 import { create, send, settle, type System } from '../directed.js';

@@ -2,6 +2,7 @@
 import { assume, through, unordered } from '../copy.js';
 import { FILTERS, filtersIn } from '../filters.js';
 import type { Kind, Model } from '../model.js';
+import { waitsForQuota } from '../quota.js';
 import { isExchange, toMs } from './amqp-definitions.js';
 
 export const TOPIC_KEYS = ['k1', '#', 'a.*', 'a.#', '*.b.#', 'a.#.c', 'k1.#', '#.c', 'a.*.c', '#.b.#'];
@@ -103,7 +104,8 @@ export const AMQP_LINK_KINDS: Readonly<Record<string, Kind>> = {
     // A shovel is a client with a queue of its own.
     offer: (self, copy, model) => model.store(self, model.arrive(copy)),
     run(self, model) {
-      if (self.type === 'remote' && model.isTargetDown) {
+      const isLocal = self.type !== 'remote';
+      if ((!isLocal && model.isTargetDown) || waitsForQuota(model.get(self.to), isLocal, model)) {
         model.update(model.get(self.from), () => ({ deliveries: undefined }));
         return;
       }

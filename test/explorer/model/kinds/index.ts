@@ -7,6 +7,7 @@ import { SCHEDULER_KINDS } from './scheduler.js';
 import { CROSS_PROTOCOL_KINDS } from './cross-protocol.js';
 import { withDefaults } from './defaults.js';
 import { KAFKA_KINDS } from './kafka.js';
+import { SHARE_KINDS } from './kafka-share.js';
 import { MQTT_KINDS } from './mqtt.js';
 import { NATIVE_KINDS } from './native.js';
 import { PUBSUB_KINDS } from './pubsub.js';
@@ -21,6 +22,7 @@ export const KINDS: Readonly<Record<string, Kind>> = withDefaults({
   ...AMQP_LINK_KINDS,
   ...SERVICE_BUS_KINDS,
   ...KAFKA_KINDS,
+  ...SHARE_KINDS,
   ...MQTT_KINDS,
   ...NATIVE_KINDS,
   ...CROSS_PROTOCOL_KINDS,

@@ -1,9 +1,8 @@
 import { DAY_MINUTES, MINUTE_MS, toBytes, type Resource } from '../../script.js';
 import { assume, exceeds, MIB, OVERHEAD_BYTES_MAX, through, unordered, type Copy } from '../copy.js';
 import { DURATIONS, type Kind, type Model } from '../model.js';
-
-/** Timestamps that senders choose. A client reports any other as `now`. */
-export const TIMES = { past: '1700000000123', future: '9000000000123' };
+import { TIMES } from './kafka-times.js';
+import { DEAD_LETTER_PREFIX, shareGroupsOf } from './kafka-share.js';
 
 const YEAR_MS = 365 * DAY_MINUTES * MINUTE_MS;
 
@@ -46,6 +45,12 @@ function isRemovable(self: Resource, record: Copy, index: number, model: Model):
   return later.reduce((sum, { body }) => sum + toBytes(body).length + OVERHEAD_BYTES_MAX, 0) >= self.maxBytes;
 }
 
+function asRecord(self: Resource, given: Copy): Copy {
+  const copy = self.times === 'replaced' || refusesTime(self, given) ? { ...given, time: 'now' } : given;
+  if (self.partitions === undefined) return copy;
+  return copy.key || copy.protocols.length === 1 ? through(copy, copy.key) : unordered(copy);
+}
+
 export const KAFKA_KINDS: Readonly<Record<string, Kind>> = {
   'kafka-topic': {
     protocol: 'kafka',
@@ -76,6 +81,7 @@ export const KAFKA_KINDS: Readonly<Record<string, Kind>> = {
         'message.timestamp.type': self.times === 'replaced' ? 'LogAppendTime' : undefined,
         'message.timestamp.before.max.ms': self.times === 'recent' ? YEAR_MS : undefined,
         'message.timestamp.after.max.ms': self.times === 'any' ? TIMES.future : undefined,
+        'errors.deadletterqueue.group.enable': self.name.startsWith(DEAD_LETTER_PREFIX) || undefined,
         'retention.bytes': self.maxBytes ?? -1,
         'retention.ms': self.ttlMinutes ? self.ttlMinutes * MINUTE_MS : -1,
         ...(self.type && {
@@ -99,14 +105,14 @@ export const KAFKA_KINDS: Readonly<Record<string, Kind>> = {
       );
     },
     priorityOf: ({ partitions }) => (partitions ? undefined : 0),
-    accept(self, given, model) {
-      const copy = self.times === 'replaced' || refusesTime(self, given) ? { ...given, time: 'now' } : given;
-      if (self.partitions === undefined) model.store(self, copy);
-      else
-        model.store(
-          self,
-          copy.key || copy.protocols.length === 1 ? through(copy, copy.key) : unordered(copy),
-        );
+    accept: (self, copy, model) => model.store(self, asRecord(self, copy)),
+    onAborted(self, copies, model) {
+      for (const group of shareGroupsOf(self, model).filter(({ readsCommitted }) => !readsCommitted)) {
+        assume(!copies.some((copy) => model.refuses(self.name, copy)), 'the topic has every aborted record');
+        for (const copy of copies) model.store(group, asRecord(self, copy));
+        // The test kit counts an aborted record once a member has got it.
+        model.arrivals.mayRepeat = true;
+      }
     },
     run(self, model) {
       model.update(self, (record, index) => ({

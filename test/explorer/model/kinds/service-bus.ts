@@ -2,6 +2,7 @@ import type { Resource, Settings } from '../../script.js';
 import { assume, exceeds, MIB, through, unordered, withAttribute, type Copy } from '../copy.js';
 import { DURATIONS, type Dice, type Kind, type Model } from '../model.js';
 import { defineRule, generateRule, judge, SET_SUBJECT } from './service-bus-rules.js';
+import { isCapped, waitsForQuota } from '../quota.js';
 
 const BYTES_MAX = MIB / 4;
 const FORWARDS_MAX = 3;
@@ -84,9 +85,9 @@ const HOLDER = {
     model.store(model.get(model.childOf(self)), { ...copy, hasAddedAttributes: true });
   },
   run(self, model) {
-    if (self.to !== undefined)
+    if (self.to === undefined) model.update(self, (copy) => model.arrive(copy));
+    else if (!waitsForQuota(model.get(self.to), isCapped(self), model))
       for (const copy of model.take(self)) forward(self.to, through(copy, self.name), model);
-    else model.update(self, (copy) => model.arrive(copy));
     if (self.deadLetter === undefined) return;
     for (const copy of model.take(model.get(model.childOf(self)))) forward(self.deadLetter, copy, model);
   },

@@ -3,6 +3,7 @@ import type { Resource } from '../../script.js';
 import { asDeadLetter, assume, convert, firstOf, through, type Copy } from '../copy.js';
 import { bridgeKey } from '../kinds/mqtt.js';
 import type { Model } from '../model.js';
+import { isCapped, waitsForQuota } from '../quota.js';
 import { passesAttributes, passesContent } from './filter.js';
 import { asRead, asWritten } from './form.js';
 import { boundedQueues, isFedOnlyBy, lacksRoom } from './room.js';
@@ -70,6 +71,7 @@ function move(route: Resource, stored: Copy, model: Model): void {
 function moveWhatFits(route: Resource, holder: Resource, model: Model): void {
   const backlog = model.ready(holder);
   if (backlog.length === 0) return;
+  if (waitsForQuota(model.get(route.to), isCapped({ name: route.from! }), model)) return;
   const bounded = boundedQueues(route, model);
   assume(
     !bounded.some(({ name }) => model.emptied.has(name)),
