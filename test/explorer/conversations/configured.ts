@@ -182,7 +182,7 @@ async function otherSettings(outer: Talk): Promise<void> {
   const names = words('subscriber handler recovers counted aged');
   const url = await t.urlOf('');
   const filterCriteria = { filters: [{ pattern: { body: ['a', 'b'] } }, { pattern: { body: ['c'] } }] };
-  await t.world.broker.start({
+  await t.start({
     namespaces: { enable: true },
     functions: names.map((name) => ({ name, url: url + name })),
     triggers: [{ queue: 'triggered', function: 'handler', batchSize: 2, filterCriteria }],
@@ -197,6 +197,7 @@ export const CONFIGURED: readonly Conversation[] = [
     ...words(
       'sqs-queue sns-topic eventbridge-bus eventbridge-destination scheduler-group scheduler-schedule',
     ).flatMap((kind) => fields(`${kind} `, 'region accountId')),
+    ...fields('setting ', 'namespaces.enable functions triggers connectors.mqtt.users'),
     'pubsub-topic project',
     'pubsub-subscription project',
     'mqtt-session user',

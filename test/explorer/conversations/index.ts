@@ -17,6 +17,8 @@ import { RESTARTS } from './restarts.js';
 import { ROUTES } from './routes.js';
 import { SCHEDULES } from './schedules.js';
 import { SERVICE_BUS } from './service-bus.js';
+import { SETTINGS } from './settings/index.js';
+import { SHARE_GROUPS } from './share-groups.js';
 import { STALE } from './stale.js';
 import { STOMP } from './stomp.js';
 import { check, Talk, type Conversation } from './talk.js';
@@ -30,13 +32,14 @@ export const CONVERSATIONS: Readonly<Record<string, readonly Conversation[]>> = 
   configured: CONFIGURED,
   dialects: DIALECTS,
   endpoints: [...ENDPOINTS, ...DEAD_LETTERS],
-  kafka: KAFKA,
+  kafka: [...KAFKA, ...SHARE_GROUPS],
   mqtt: MQTT,
   native: NATIVE,
   pubsub: PUBSUB,
   restarts: RESTARTS,
   routes: ROUTES,
   servicebus: SERVICE_BUS,
+  settings: SETTINGS,
   stale: STALE,
   stomp: STOMP,
   versions: VERSIONS,

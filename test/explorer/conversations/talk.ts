@@ -4,7 +4,7 @@ import type { Client, Consumer, Delivery, Message } from '../../rig/clients/clie
 import { Violation } from '../compare.js';
 import { optionsOf } from '../fields/paths.js';
 import { countQueues } from '../invariants.js';
-import { MINUTE_MS } from '../script.js';
+import { MINUTE_MS, type Setup } from '../script.js';
 import type { Request } from '../world/servers.js';
 import type { World } from '../world/world.js';
 
@@ -76,8 +76,21 @@ export class Talk {
   }
 
   /** The caller starts that broker, and need not clean up in it. */
-  withOwnBroker(): Talk {
-    return new Talk(this.world.spare(), this.name, this.options);
+  withOwnBroker(settings?: Setup['settings']): Talk {
+    return new Talk(this.world.spare(settings), this.name, this.options);
+  }
+
+  /** Starts its own broker with this configuration file, and records the settings of both the file and the environment. */
+  start(config: object = {}): Promise<void> {
+    const { broker } = this.world;
+    this.note('setting', config);
+    this.note('setting', broker.setup.settings);
+    return broker.start(config);
+  }
+
+  /** A part of this conversation whose resources have another name. */
+  named(name: string): Talk {
+    return new Talk(this.world, name, this.options);
   }
 
   /** Records the options of a definition that is about to be sent. */

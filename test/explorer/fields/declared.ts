@@ -1,8 +1,10 @@
-/* Every option that the product declares, as `kind path.of.field`. Only this file of the explorer reads the broker's code. */
+/* Every option that the product declares, as `kind path.of.field` or `setting VARIABLE`. The model reads none of this code. */
+import { settingsSchema } from '../../../src/app/settings.js';
 import { DELAYED_RETRY_KEYS } from '../../../src/connectors/amqp/mapping/delayed-retry.js';
 import { EFFECTIVE } from '../../../src/connectors/amqp/mapping/ignored-settings.js';
 import { KEYS as SHOVEL_KEYS } from '../../../src/connectors/amqp/shovels/plan.js';
 import { SUBSCRIPTION_FORM, TOPIC_FORM } from '../../../src/connectors/gcp/declared/schema.js';
+import { GROUP_SETTINGS } from '../../../src/connectors/kafka/groups/group-settings.js';
 import { TOPIC_SETTINGS } from '../../../src/connectors/kafka/topics/topic-settings.js';
 import {
   PROPERTY_NAMES,
@@ -12,6 +14,13 @@ import {
 import type { ResourceManager } from '../../../src/connectors/kit/resources/resource-manager.js';
 import type { StoredMessage } from '../../../src/core/message.js';
 import { formOf, type Form } from '../../../src/input/files/form.js';
+import { settingsOf } from '../../../src/ops/config/setting.js';
+
+const SETTINGS = settingsOf(settingsSchema);
+const BY_KEY = new Map(SETTINGS.map(({ key, environment }) => [`setting ${key}`, `setting ${environment}`]));
+
+/** A configuration file names a setting by its key, and the lists here by its variable. */
+export const withVariableName = (option: string): string => BY_KEY.get(option) ?? option;
 
 /** Types do not exist at run time, so the compiler keeps these lists whole. */
 const keysOf = <Key extends string>(table: Record<Key, true>): string[] => Object.keys(table);
@@ -35,9 +44,11 @@ const FURTHER: Readonly<Record<string, readonly string[]>> = {
   'amqp-exchange': under('arguments.', EFFECTIVE['exchange argument']),
   'amqp-policy': under('definition.', EFFECTIVE['policy key']),
   'amqp-shovel': under('value.', Object.keys(SHOVEL_KEYS)),
+  'kafka-group': under('configs.', GROUP_SETTINGS.settings.keys()),
   'kafka-topic': under('configs.', TOPIC_SETTINGS.keys()),
   'pubsub-topic': pathsIn(TOPIC_FORM),
   'pubsub-subscription': pathsIn(SUBSCRIPTION_FORM),
+  setting: SETTINGS.map(({ environment }) => environment),
   message: [
     ...keysOf<keyof PortableMessage>({
       body: true,

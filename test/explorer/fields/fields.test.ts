@@ -6,12 +6,13 @@ import { hasRestarts } from '../generate/compose.js';
 import { SHAPES } from '../generate/shapes/index.js';
 import { declaredOptions } from './declared.js';
 import { generatedOptions } from './generated.js';
+import { UNOBSERVED_SETTINGS } from './left-out-settings.js';
 import { EXEMPT } from './left-out.js';
 
 /** The sample has as many seeds as there are shapes, and then grows until it has every option. */
 const SCRIPTS_MAX = 1_500;
 
-const ENTRIES = Object.values(EXEMPT).flat();
+const ENTRIES = [EXEMPT, UNOBSERVED_SETTINGS].flatMap((table) => Object.values(table).flat());
 
 /** An entry also stands for the fields inside its field, and `*` for any kind. */
 function covers(entry: string, option: string): boolean {
@@ -43,6 +44,8 @@ describe("the explorer's scripts", () => {
     const explorer = new Explorer();
     declared = [...(await readDeclarations())];
     missing = declared.filter((option) => !ENTRIES.some((entry) => covers(entry, option)));
+    for (const option of generatedOptions(new Explorer({ isCluster: true }).generate(0)))
+      generated.add(option);
     for (let seed = 0; seed < (missing.length > 0 ? SCRIPTS_MAX : SHAPES.length); seed++) {
       // Such a script has the same shapes, and takes much longer to generate.
       if (hasRestarts(seed)) continue;
@@ -51,7 +54,7 @@ describe("the explorer's scripts", () => {
     }
   }, 600_000);
 
-  it('have every kind and field that left-out.ts does not list', () => {
+  it('have every kind, field and setting that left-out.ts does not list', () => {
     expect(missing).toEqual([]);
   });
 

@@ -4,7 +4,10 @@ import { KINDS } from '../model/kinds/index.js';
 import { Model } from '../model/model.js';
 import { predict } from '../model/steps.js';
 import { PROPERTIES, type Message, type Resource, type Script, type Send, type Step } from '../script.js';
+import { ALL_VARIATIONS } from '../variations/table.js';
+import { environmentOf } from '../world/broker.js';
 import { apiKind } from '../world/resources.js';
+import { withVariableName } from './declared.js';
 import { optionsOf } from './paths.js';
 
 const TYPES: Readonly<Record<string, string>> = {
@@ -59,8 +62,13 @@ function stepOptions(step: Step, model: Model): string[] {
 
 export function generatedOptions(script: Script): string[] {
   const model = new Model(KINDS, script);
-  return script.steps.flatMap((step) => {
+  const ofSteps = script.steps.flatMap((step) => {
     predict(model, step);
     return stepOptions(step, model);
   });
+  const environment = environmentOf(
+    { ...script, variations: ALL_VARIATIONS },
+    script.isCluster ? 'nats://127.0.0.1' : undefined,
+  );
+  return [...ofSteps.map(withVariableName), ...optionsOf('setting', environment)];
 }

@@ -1,5 +1,6 @@
 /* The options that no script sets, by reason. */
 import { fields } from '../conversations/talk.js';
+import { EXEMPT_SETTINGS } from './left-out-settings.js';
 
 /** These never decide whether, when, where or in what form a message arrives. */
 export const EXEMPT: Readonly<Record<string, readonly string[]>> = {
@@ -16,11 +17,9 @@ export const EXEMPT: Readonly<Record<string, readonly string[]>> = {
     'pubsub-subscription pushConfig.attributes',
     '* messageTransforms.enabled',
     ...fields('amqp-queue arguments.x-', 'queue-mode queue-version stream-max-segment-size-bytes'),
+    ...fields('kafka-group configs.', 'consumer.assignment.interval.ms share.assignment.interval.ms'),
     ...fields('kafka-topic configs.compression.', 'type gzip.level lz4.level zstd.level'),
-    ...fields(
-      'kafka-topic configs.',
-      'file flush follower index leader local preallocate remote unclean',
-    ),
+    ...fields('kafka-topic configs.', 'file flush follower index leader local preallocate remote unclean'),
     ...fields('kafka-topic configs.', 'max.decompressed min.insync segment.index segment.jitter'),
   ],
   'Only the broker sets it': [
@@ -32,4 +31,5 @@ export const EXEMPT: Readonly<Record<string, readonly string[]>> = {
     'sqs-queue attributes.RedriveAllowPolicy',
     ...fields('amqp-shovel value.', 'src-protocol dest-protocol'),
   ],
+  ...EXEMPT_SETTINGS,
 };

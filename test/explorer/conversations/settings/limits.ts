@@ -1,0 +1,188 @@
+/* The limits on the size of a message, on the messages that a consumer holds, and on those that the broker keeps. */
+import { amqp } from '../../../rig/clients/amqp.js';
+import type { Client, Protocol } from '../../../rig/clients/client.js';
+import { kafka } from '../../../rig/clients/kafka.js';
+import { mqtt, persistent } from '../../../rig/clients/mqtt.js';
+import { eventsStore, native } from '../../../rig/clients/native.js';
+import { pubSub } from '../../../rig/clients/pubsub.js';
+import { serviceBus } from '../../../rig/clients/service-bus.js';
+import { sqs } from '../../../rig/clients/sqs.js';
+import { takeFromLog } from '../../clients/translate.js';
+import { countQueues } from '../../invariants.js';
+import { MINUTE_MS } from '../../script.js';
+import { bodies, check, messages, refuses, type Talk } from '../talk.js';
+import { probe, type Probe } from './probe.js';
+
+const KIB = 1024;
+const TOO_LARGE = /large|size|exceed|long|413/i;
+const leaseMs = 5 * MINUTE_MS;
+
+/** A body that the default would allow is refused, and one of a quarter of its size arrives. */
+function sizeLimit(settings: Probe['settings'], protocol: Protocol, body: string, options = {}): Probe {
+  return probe(settings, async (t) => {
+    const client = await t.world.connect(protocol);
+    await client.create(t.name, options);
+    await client.send(t.name, [{ body: body.slice(0, body.length / 4) }]);
+    const [got] = await t.take('A smaller message', await client.consume(t.name, { from: 0 }), 1);
+    check('Its size', got!.body.length, body.length / 4);
+    await refuses(Object.keys(settings).join(), client.send(t.name, [{ body }]), TOO_LARGE);
+  });
+}
+
+async function restBodyLimit(t: Talk): Promise<void> {
+  const send = async (bytes: number): Promise<boolean> => {
+    const message = { Channel: t.name, ClientID: 'explorer', Body: Buffer.alloc(bytes).toString('base64') };
+    const response = await fetch(`http://127.0.0.1:${t.world.broker.port('native-rest')}/queue/send`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(message),
+    });
+    return !response.ok || ((await response.json()) as { is_error: boolean }).is_error;
+  };
+  check('Errors', [await send(KIB), await send(8 * KIB)], [false, true]);
+  check('Stored messages', await t.count(t.name), 1);
+}
+
+export async function checkHeld(t: Talk, channel: string, held: number): Promise<void> {
+  const { ready, inFlight } = (await countQueues(t.world)).get(channel)!;
+  check(`The messages of ${channel} that wait and are in flight`, [ready, inFlight], [4 - held, held]);
+}
+
+/** A consumer that would take all four messages holds only `held`, and gets the others when it has acknowledged those. */
+function heldLimit(variable: string, held: number, protocol: Protocol, prefetch: number): Probe {
+  return probe({ [variable]: held }, async (t) => {
+    const client = await t.world.connect(protocol);
+    await client.create(t.name, { leaseMs });
+    await client.send(t.name, messages('a b c d'));
+    const consumer = await client.consume(t.name, { prefetch });
+    const first = await t.take(variable, consumer, held);
+    await checkHeld(t, protocol.channelOf(t.name), held);
+    await consumer.ack(first);
+    await t.take(variable, consumer, 4 - held);
+  });
+}
+
+async function unackedWithoutPrefetch(t: Talk): Promise<void> {
+  const client = await t.world.connect(amqp);
+  await client.create(t.name);
+  await client.send(t.name, messages('a b c d'));
+  const got: unknown[] = [];
+  await client.channel.consume(t.name, (one) => got.push(one));
+  await t.world.until('two messages', () => got.length >= 2);
+  await checkHeld(t, amqp.channelOf(t.name), 2);
+}
+
+function logHolds(t: Talk, client: Client, name: string, first: string): Promise<void> {
+  return t.world.until(`${name} to begin with ${first}`, async () =>
+    bodies(await takeFromLog(t.world, client, name, 1))[0]!.startsWith(first),
+  );
+}
+
+function logLimit(settings: Probe['settings'], fill: (client: Client, t: Talk) => Promise<void>): Probe {
+  return probe(settings, async (t) => {
+    const client = await t.world.connect(eventsStore);
+    await client.create(t.name);
+    await client.send(t.name, [{ body: 'old'.padEnd(30 * KIB) }]);
+    await fill(client, t);
+    await logHolds(t, client, t.name, 'new');
+  });
+}
+
+async function queuedBytes(t: Talk): Promise<void> {
+  const client = await t.world.connect(mqtt);
+  await client.create(t.name);
+  for (const letter of 'abcd') await client.send(t.name, [{ body: letter.repeat(KIB) }]);
+  check('The messages that wait', await t.count(mqtt.channelOf(t.name)), 2);
+}
+
+async function retainedLimits(t: Talk): Promise<void> {
+  const retain = async (topic: string, body: string): Promise<void> =>
+    (await t.world.connect(mqtt)).connection.publish(`${t.name}/${topic}`, { body, retain: true });
+  await retain('a', 'a');
+  await refuses('Too many retained bytes', retain('b', 'b'.repeat(8 * KIB)), /quota/i);
+  await retain('b', 'b');
+  await refuses('A third retained message', retain('c', 'c'), /quota/i);
+}
+
+/** The client asks for a session that never expires, and sends messages without an expiry. */
+async function mqttExpiry(t: Talk): Promise<void> {
+  const client = await t.world.connect(mqtt);
+  await client.create(t.name);
+  await client.send(t.name, messages('old'));
+  await t.advance(10);
+  await client.send(t.name, messages('new'));
+  const reader = await client.open(persistent(t.name, 10));
+  await t.gets('After the longest expiry of a message', reader.inbox, 'new');
+  await reader.close();
+  await t.advance(20);
+  await t.world.until(
+    'the end of the session',
+    async () => !(await countQueues(t.world)).has(mqtt.channelOf(t.name)),
+  );
+}
+
+export const LIMITS: readonly Probe[] = [
+  sizeLimit({ GRPC_BODY_LIMIT: 64 * KIB }, native, '.'.repeat(240 * KIB)),
+  probe({ REST_BODY_LIMIT: 4 * KIB }, restBodyLimit),
+  // JSON doubles the size of quotes.
+  sizeLimit({ CONNECTORS_AWS_BODY_BYTES_MAX: KIB * KIB }, sqs, '"'.repeat(600 * KIB)),
+  sizeLimit({ CONNECTORS_SERVICE_BUS_MAX_MESSAGE_KILOBYTES: 8 }, serviceBus, '.'.repeat(12 * KIB)),
+  sizeLimit({ CONNECTORS_KAFKA_MAX_MESSAGE_BYTES: 8 * KIB }, kafka, '.'.repeat(12 * KIB)),
+  sizeLimit({ CONNECTORS_KAFKA_MAX_REQUEST_BYTES: 64 * KIB }, kafka, '.'.repeat(80 * KIB), {
+    configs: { 'max.message.bytes': String(KIB * KIB) },
+  }),
+  heldLimit('CONNECTORS_AWS_IN_FLIGHT_MAX', 2, sqs, 0),
+  heldLimit('CONNECTORS_PUB_SUB_MAX_INFLIGHT_PER_SUBSCRIPTION', 3, pubSub, 0),
+  heldLimit('CONNECTORS_PUB_SUB_MAX_OUTSTANDING_MESSAGES', 2, pubSub, 10),
+  heldLimit('CONNECTORS_MQTT_CAPABILITIES_MAX_INFLIGHT', 2, mqtt, 10),
+  probe({ CONNECTORS_AMQP_MAX_UNACKED: 2 }, unackedWithoutPrefetch),
+  probe({ CONNECTORS_MQTT_MAX_QUEUED_BYTES: 2 * KIB }, queuedBytes),
+  probe(
+    { CONNECTORS_MQTT_MAX_RETAINED_MESSAGES: 2, CONNECTORS_MQTT_MAX_RETAINED_BYTES: 4 * KIB },
+    retainedLimits,
+  ),
+  logLimit({ STORE_MAX_MESSAGES: 3 }, (client, t) => client.send(t.name, messages('new new new'))),
+  logLimit({ STORE_MAX_QUEUE_SIZE: 50 * KIB }, (client, t) =>
+    client.send(t.name, [{ body: 'new'.padEnd(30 * KIB) }]),
+  ),
+  logLimit({ STORE_MAX_RETENTION: 15 }, async (client, t) => {
+    await t.advance(10);
+    await client.send(t.name, messages('new'));
+    await t.advance(10);
+  }),
+  probe(
+    {
+      CONNECTORS_MQTT_CAPABILITIES_MAX_MESSAGE_EXPIRY_SECONDS: 5 * 60,
+      CONNECTORS_MQTT_CAPABILITIES_MAX_SESSION_EXPIRY_SECONDS: 15 * 60,
+    },
+    mqttExpiry,
+  ),
+];
+
+/** A send that takes a minute's worth of the rate is stored, and the next one is refused. */
+function rateLimit(settings: Probe['settings'], protocol: Protocol, count: number, bytes: number): Probe {
+  return probe(settings, async (t) => {
+    const client = await t.world.connect(protocol);
+    await client.create(t.name);
+    await client.send(
+      t.name,
+      Array.from({ length: count }, () => ({ body: '.'.repeat(bytes) })),
+    );
+    await refuses('A send over the rate', client.send(t.name, messages('refused')), /quota|throttl|rate/i);
+    check('Stored messages', await t.count(protocol.channelOf(t.name)), count);
+  });
+}
+
+/** The two clients are different users. */
+export const RATES: readonly Probe[] = [
+  rateLimit({ QUOTAS_MESSAGES_PER_SECOND: 2 }, pubSub, 120, 1),
+  rateLimit({ QUOTAS_BYTES_PER_SECOND: 10 * KIB }, sqs, 1, 600 * KIB),
+];
+
+export const FULL_DISK: readonly Probe[] = [
+  probe({ STORE_MIN_FREE_BYTES: Number.MAX_SAFE_INTEGER }, async (t) => {
+    const client = await t.world.connect(native);
+    await refuses('A send without free space', client.send(t.name, messages('a')), /disk|space/i);
+    check('Stored messages', await t.count(t.name), 0);
+  }),
+];
