@@ -3,7 +3,7 @@ import type { CoreContext } from '../core-context.js';
 import type { OutgoingMessage } from '../message.js';
 import type { Fault, FaultInput, FaultKind } from '../ports/faults.js';
 
-import { Acceptance } from '../queue/enqueue/send-operation.js';
+import { Acceptance } from '../queue/enqueue/acceptance.js';
 import type { FaultHooks } from '../queue/fault-hooks.js';
 import type { QueueService } from '../queue/queue-service.js';
 import type { Queue } from '../queue/state/grouped-queue.js';

@@ -5,7 +5,7 @@ import type { OutgoingMessage } from '../message.js';
 import { mintedId } from '../message-codec.js';
 import type { PendingOperation } from '../records/pipeline.js';
 import { RecordType, writeSequences } from '../records/records.js';
-import type { EventsAlong } from '../queue/enqueue/along.js';
+import type { EventsAlong } from '../queue/enqueue/plan.js';
 import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.js';
 import { FORMS } from '../queue/enqueue/forms.js';
 import { sizeOf, sizeOfPacked } from '../queue/enqueue/batch-size.js';

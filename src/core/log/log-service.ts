@@ -6,7 +6,7 @@ import { mintIdOf } from '../message-codec.js';
 import { EntryWriter } from '../records/entry-writer.js';
 import { ChannelKind, RecordType, writeOpenChannel } from '../records/records.js';
 import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.js';
-import type { EventsAlong } from '../queue/enqueue/along.js';
+import type { EventsAlong } from '../queue/enqueue/plan.js';
 import type { QueueService } from '../queue/queue-service.js';
 import { Appends } from './appends.js';
 import { BatchService } from './batches/batch-service.js';

@@ -1,6 +1,6 @@
 import type { ChannelName } from '../channel-name.js';
 import { BrokerError } from '../errors.js';
-import type { SourceAlong } from '../queue/enqueue/along.js';
+import type { SourceAlong } from '../queue/enqueue/plan.js';
 import type { PositionMove } from '../queue-types.js';
 import type { EntryWriter } from '../records/entry-writer.js';
 import { RecordType } from '../records/records.js';
@@ -29,6 +29,7 @@ export function positionsAlong(
   };
   return {
     durable: true,
+    isReportedLast: true,
     write(w) {
       for (const { log, durable, last } of moves) if (!log.deleted) writePosition(w, log, durable, last);
     },

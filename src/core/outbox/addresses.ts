@@ -18,7 +18,7 @@ import type {
   OutboxPort,
   OutboxAcceptance,
 } from '../queue/enqueue/outbox-port.js';
-import type { Acceptance } from '../queue/enqueue/send-operation.js';
+import type { Acceptance } from '../queue/enqueue/acceptance.js';
 import type { QueueSettings, SendOutcome } from '../queue-types.js';
 import { sealed } from './outbox-messages.js';
 import type { Outboxes } from './outboxes.js';

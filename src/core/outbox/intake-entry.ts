@@ -6,7 +6,7 @@ import type { OutgoingMessage } from '../message.js';
 import { MessageView, type EncodedMessage } from '../message-codec.js';
 import type { PendingOperation } from '../records/pipeline.js';
 import type { EnqueueRecord } from '../records/records.js';
-import type { EventsAlong } from '../queue/enqueue/along.js';
+import type { EventsAlong } from '../queue/enqueue/plan.js';
 import { newEnqueueRecord, setExtras } from '../queue/enqueue/enqueue-record.js';
 import type { EnqueueWriter } from '../queue/enqueue/enqueue-writer.js';
 import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.js';

@@ -5,7 +5,7 @@ import type { EnqueueRecord } from '../records/records.js';
 import { isLimited } from '../queue/state/bounds.js';
 import type { Address, OutboxPort, OutboxAcceptance } from '../queue/enqueue/outbox-port.js';
 import type { Form } from '../queue/enqueue/forms.js';
-import { Acceptance } from '../queue/enqueue/send-operation.js';
+import { Acceptance } from '../queue/enqueue/acceptance.js';
 import type { QueueSettings } from '../queue-types.js';
 import { arrivalTerms, type ArrivalTarget } from '../queue/enqueue/arrival-terms.js';
 
@@ -52,17 +52,16 @@ export class RemoteMessage extends Acceptance implements OutboxAcceptance {
 
   enter(now: number): EnqueueRecord {
     const { policy, priority, dedupId, provenance } = this.#message;
-    const enqueued = this.#outboxPort.enter(
-      this.address,
-      { policy, priority, dedupId, refusable: this.#form.remoteRoom !== 'skip' || undefined, provenance },
-      now,
-    );
-    const { delayedTo, expiresAt } = arrivalTerms(this.#target(), this.#message, now, undefined);
-    this.number = enqueued.sequence;
-    this.enqueuedAt = now;
+    const refusable = this.#form.remoteRoom !== 'skip' || undefined;
+    return this.#outboxPort.enter(this.address, { policy, priority, dedupId, refusable, provenance }, now);
+  }
+
+  override accept({ sequence, enqueuedAt }: EnqueueRecord): void {
+    const { delayedTo, expiresAt } = arrivalTerms(this.#target(), this.#message, enqueuedAt, undefined);
+    this.number = sequence;
+    this.enqueuedAt = enqueuedAt;
     this.delayedTo = delayedTo;
     this.expiresAt = expiresAt;
-    return enqueued;
   }
 
   /** Its queue, as far as the catalog knows it. */

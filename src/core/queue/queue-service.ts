@@ -15,9 +15,10 @@ import { ChosenDeliveries } from './dispatch/chosen-deliveries.js';
 import { LockService } from './locks/lock-service.js';
 import { LockWaits } from './locks/lock-waits.js';
 import { Admission } from './enqueue/admission.js';
-import type { LogsAlong } from './enqueue/along.js';
+import type { LogsAlong } from './enqueue/plan.js';
 import { Enqueuer } from './enqueue/enqueuer.js';
 import { FORMS, type Form } from './enqueue/forms.js';
+import { abandonArrival, landArrival } from './enqueue/landing.js';
 import type { SendDetails } from './enqueue/send-form.js';
 import { activityOf } from './state/activity.js';
 import { Bodies } from './state/bodies.js';
@@ -56,7 +57,7 @@ import type {
   SettleRequest,
   SettleResult,
 } from '../queue-types.js';
-import { countDrops, reportRemoval } from './reports/drops.js';
+import { reportRemoval } from './reports/drops.js';
 import { isLimited } from './state/bounds.js';
 import { losslessLoad } from './state/room.js';
 import { HeldLeases } from './settle/held-leases.js';
@@ -225,16 +226,14 @@ export class QueueService {
 
   /** Enqueues a log's fan-out copies once they are durable. */
   land(slots: readonly number[], queues: readonly Queue[]): void {
-    slots.forEach((slot, i) => {
-      const queue = queues[i] as Queue;
-      if (!this.#enqueuer.land(queue, slot)) countDrops(this.#core, queue, 'deleted');
-    });
+    for (let i = 0; i < slots.length; i++)
+      landArrival(this.#core, queues[i] as Queue, slots[i] as number, 'relay');
   }
 
   /** Discards a log's fan-out copies after their write failed. */
   abandon(slots: readonly number[], queues: readonly Queue[]): void {
     for (let i = slots.length - 1; i >= 0; i--)
-      this.#enqueuer.abandon(queues[i] as Queue, slots[i] as number);
+      abandonArrival(this.#core, queues[i] as Queue, slots[i] as number);
   }
 
   receive(request: ReceiveRequest): Promise<readonly Delivery[]> {

@@ -149,7 +149,7 @@ export class Commits {
       slots,
       size,
       placed: (position) => {
-        if (base < 0) enqueuer.placeAll(outcomes, position);
+        if (base < 0) sending.place(position);
         else {
           for (const slot of slots) queues.shift(slot, position - base);
           entry.shift(position - base);

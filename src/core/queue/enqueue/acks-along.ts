@@ -7,11 +7,12 @@ import type { Ack, LeaseToken, SettleReport } from '../../queue-types.js';
 import { reportAcked, reportLeasesEnded } from '../reports/deliveries.js';
 import { isReporting } from '../reports/reporting.js';
 import { BrokerError } from '../../errors.js';
-import type { SourceAlong } from './along.js';
+import type { SourceAlong } from './plan.js';
 import type { SendDetails } from './send-form.js';
 
 /** Acks in the journal entry of a send. Their messages are removed only if that entry becomes durable. */
 export class AcksAlong implements SourceAlong {
+  readonly isReportedLast: boolean;
   readonly #core: CoreContext;
   readonly #tokens: readonly LeaseToken[];
   /** These messages cannot be redelivered until the outcome of the entry is known. */
@@ -24,6 +25,7 @@ export class AcksAlong implements SourceAlong {
   constructor(core: CoreContext, tokens: readonly Ack[], { transfer, needsValidAcks }: SendDetails) {
     this.#core = core;
     this.#tokens = tokens;
+    this.isReportedLast = transfer !== undefined;
     if (transfer === undefined && needsValidAcks !== true) return;
     const { byName, table, early } = core.queues;
     // After a crash, a delivery and its repetition can have the same token, and only one of them may count.

@@ -10,7 +10,7 @@ import { readOutcome } from '../../records/call-outcomes.js';
 import { readEnqueueRecord, writeRequeue } from '../../records/records.js';
 import type { GroupedQueue } from '../state/grouped-queue.js';
 import { setExtras } from './enqueue-record.js';
-import type { Acceptance } from './send-operation.js';
+import type { Acceptance } from './acceptance.js';
 
 /** The entry travels beside its message, and stays on the consumer's node for a moment, so a larger one is stored first. */
 export const EARLY_ENTRY_BYTES_MAX = 64 * 1024;

@@ -4,33 +4,28 @@ import type { CoreContext } from '../../core-context.js';
 import { BrokerError, NOT_ADMITTED } from '../../errors.js';
 import { sharesContent, type OutgoingMessage } from '../../message.js';
 import { AcksAlong } from './acks-along.js';
-import { NOTHING_ALONG, type Along, type EventsAlong, type LogsAlong, type SourceAlong } from './along.js';
+import type { LogsAlong, SourceAlong } from './plan.js';
 import type { Admission } from './admission.js';
 import type { AdmittedBatch } from './admitted-batch.js';
 import { sizeOf } from './batch-size.js';
 import { checkReservation, isRestorable } from './early-entries.js';
-import { ReusedRecord, setExtras } from './enqueue-record.js';
+import { ReusedRecord } from './enqueue-record.js';
 import { EnqueueWriter } from './enqueue-writer.js';
 import type { Form } from './forms.js';
 import type { SendDetails } from './send-form.js';
 import { queueIsFull } from '../state/bounds.js';
 import type { Channels } from '../state/channels.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
-import type { EarlyDelivery } from '../dispatch/early-deliveries.js';
 import type { DedupEntry, Queue } from '../state/grouped-queue.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { mayBePatient, PatientSend } from './patient-send.js';
-import { Acceptance, SendOperation } from './send-operation.js';
+import { Acceptance } from './acceptance.js';
+import { Execution } from './execution.js';
 import type { SendOutcome, SendResult } from '../../queue-types.js';
-import type { EnqueueRecord } from '../../records/records.js';
 import { reportSent } from '../reports/enqueues.js';
 import { isReporting, placeNamed } from '../reports/reporting.js';
-import { addEarlierDeliveries } from '../dead-letter/earlier-deliveries.js';
 
-/** Estimated bytes that an entry needs for each message, besides its content. */
-const ENQUEUE_RECORD_BYTES = 128;
-
-/** Validates sends, journals them, and enqueues their messages once they are durable. */
+/** Decides the outcome of each message of a send, and has an `Execution` store the accepted ones. */
 export class Enqueuer {
   readonly #core: CoreContext;
   readonly #channels: Channels;
@@ -39,9 +34,6 @@ export class Enqueuer {
   readonly #dispatcher: Dispatcher;
   readonly #writer: EnqueueWriter;
   readonly #record = new ReusedRecord();
-  // For the current batch: how many records it wrote, and whether the entry must be synced before the answer.
-  #records = 0;
-  #synced = false;
   /** Set when the log service is connected. */
   logsAlong: LogsAlong | undefined;
 
@@ -66,7 +58,6 @@ export class Enqueuer {
     const source = options.acks?.[0]?.channel;
     const admitted = this.#admission.admit(form, sizeOf(messages), messages, source);
     const appended = this.#admitEvents(options, form);
-    const { bytes } = admitted;
     const outcomes = new Array<SendOutcome>(messages.length);
     this.#channels.outboxPort?.sortMessages(messages, outcomes, form);
     const duplicates = this.#decide(messages, admitted, outcomes, {
@@ -74,47 +65,43 @@ export class Enqueuer {
       mayDrop: options.transfer?.mayDrop,
     });
     if (options.allOrNothing === true) refuseAllForOne(outcomes);
-    const along = this.#along(options, outcomes, appended);
-    const { acks, events } = along;
-    // The remove records must follow the deferred records of their deliveries.
-    if (acks !== undefined) this.#core.pipeline.flushDeferred();
-    this.#records = 0;
-    this.#synced = false;
-    // Events go first: they may be rejected, and at this point there is nothing to undo.
-    if (events !== undefined) this.#writeEvents(events, bytes + messages.length * ENQUEUE_RECORD_BYTES);
-    this.#write(messages, outcomes, bytes, now);
-    if (acks?.durable === true) this.#writeAcks(acks);
-    acks?.begin();
-    // Copied to locals, because a consumer that gets an early delivery may call `send` again.
-    const written = this.#records > 0;
-    const synced = this.#synced;
-    const operation = new SendOperation(this, outcomes, along);
-    const { faults } = this.#core;
-    if (faults !== undefined) operation.onEnqueued = faults.sent.bind(faults, messages);
+    // Acks and events are left out if the whole batch is rejected.
+    const isRejected =
+      outcomes[0]?.ok === false && (options.allOrNothing === true || hasNoTarget(outcomes, options));
+    const removal = isRejected ? undefined : this.#sourceOf(options);
+    const events = isRejected
+      ? undefined
+      : appended && this.logsAlong?.events(options.append ?? [], appended);
+    const execution = new Execution(this.#core, this.#writer, {
+      outcomes,
+      source: removal,
+      bytes: admitted.bytes,
+    });
+    if (events !== undefined) execution.addEvents(events);
+    this.storeAll(messages, execution, now);
     // A fault may hold a message back when it is enqueued, which is too late for an early dispatch.
-    const mayBeEarly = options.early === true && written && along === NOTHING_ALONG && faults === undefined;
-    const early = mayBeEarly ? this.#early(messages, outcomes, options) : NOBODY;
-    if (isReporting(this.#core)) {
-      const report = (): void => reportSent(this.#core, messages, outcomes);
-      // An early delivery must not be reported before its message.
-      if (early.length > 0) report();
-      else operation.report = report;
-    }
-    if (early.length > 0) {
-      this.#appendEarly(operation, early, synced, options);
-    } else if (written) {
-      const position = this.#core.calls.append(options.call, outcomes, operation, synced);
-      events?.place(position);
-      this.placeAll(outcomes, position);
-    }
-    const done = operation.wait();
-    if (!written) {
+    const isPlain = removal === undefined && events === undefined && this.#core.faults === undefined;
+    const early =
+      options.early === true && isPlain && execution.isWritten
+        ? this.#early(messages, outcomes, options)
+        : NOBODY;
+    if (early.length > 0) this.#appendEarly(execution, early, options);
+    else execution.finish(options.call, outcomes);
+    const done = execution.wait();
+    if (!execution.isWritten) {
       // Duplicates are answered once their original is durable. Non-durable messages need no write.
-      if (!duplicates && !this.#awaitsDeletion(outcomes)) operation.commit();
-      else if (this.#core.pipeline.writesAgain) this.#core.pipeline.whenDurable(operation);
-      else this.#core.pipeline.afterPending(operation);
+      if (!duplicates && !this.#awaitsDeletion(outcomes)) execution.commit();
+      else if (this.#core.pipeline.writesAgain) this.#core.pipeline.whenDurable(execution);
+      else this.#core.pipeline.afterPending(execution);
     }
     return done;
+  }
+
+  /** What the send removes. Throws `lease-lost`. */
+  #sourceOf(options: SendDetails): SourceAlong | undefined {
+    const { acks, transfer } = options;
+    if (acks !== undefined && acks.length > 0) return new AcksAlong(this.#core, acks, options);
+    return transfer && this.logsAlong?.positions(transfer.positions);
   }
 
   /** The events of a send are a batch of their own, which no quota refuses in part. */
@@ -140,27 +127,13 @@ export class Enqueuer {
     return outcomes;
   }
 
-  /** Writes what `admitAll` has accepted into the open main entry. The caller appends that, and commits the operation. */
-  writeAll(messages: readonly OutgoingMessage[], outcomes: SendOutcome[]): SendOperation {
-    // Above zero, so that no other entry is begun.
-    this.#records = 1;
-    this.#write(messages, outcomes, 0, this.#core.clock.now());
-    const operation = new SendOperation(this, outcomes, NOTHING_ALONG);
-    const { faults } = this.#core;
-    if (faults !== undefined) operation.onEnqueued = faults.sent.bind(faults, messages);
-    if (isReporting(this.#core)) operation.report = () => reportSent(this.#core, messages, outcomes);
-    return operation;
-  }
-
-  /** Makes the positions of accepted messages final, given that their entry starts at `base`. */
-  placeAll(outcomes: readonly SendOutcome[], base: number): void {
-    for (const outcome of outcomes) if (outcome instanceof Acceptance) this.#place(outcome, base);
-  }
-
-  #place({ slot, original }: Acceptance, base: number): void {
-    const { queues } = this.#core;
-    queues.place(slot, base);
-    if (original !== undefined) queues.live.share(queues.table.position(slot));
+  /** Writes what `admitAll` has accepted into the open main entry. The caller appends that, and commits the execution. */
+  writeAll(messages: readonly OutgoingMessage[], outcomes: SendOutcome[]): Execution {
+    const execution = new Execution(this.#core, this.#writer, { outcomes, source: undefined, bytes: 0 });
+    // So that no other entry is begun.
+    execution.isWritten = true;
+    this.storeAll(messages, execution, this.#core.clock.now());
+    return execution;
   }
 
   /** The messages that may be dispatched before they are durable. */
@@ -179,41 +152,39 @@ export class Enqueuer {
   }
 
   /** Appends an entry and dispatches early. A dispatch cannot be undone, so failed writes are retried. */
-  #appendEarly(
-    operation: SendOperation,
-    early: readonly Acceptance[],
-    synced: boolean,
-    { call }: SendDetails,
-  ): void {
+  #appendEarly(execution: Execution, early: readonly Acceptance[], { call }: SendDetails): void {
     const { pipeline, queues, calls } = this.#core;
-    calls.record(pipeline.main, call, operation.outcomes);
+    const synced = execution.needsSync;
+    // An early delivery must not be reported before its message.
+    execution.onDurable?.();
+    execution.onDurable = undefined;
+    calls.record(pipeline.main, call, execution.outcomes);
     const entry = call && Buffer.from(pipeline.main.view(0, pipeline.main.offset));
-    const all = operation.outcomes.filter((outcome) => outcome instanceof Acceptance);
+    const all = execution.outcomes.filter((outcome) => outcome instanceof Acceptance);
     const slots = all.filter((one) => !early.includes(one)).map(({ slot }) => slot);
     const patient =
       synced && mayBePatient(all, early)
-        ? new PatientSend(operation, all, () => this.#sync(operation, slots, () => patient?.commit()))
+        ? new PatientSend(execution, all, () => this.#sync(execution, slots, () => patient?.commit()))
         : undefined;
     let base = -1;
     pipeline.appendKept(pipeline.main, {
       synced: synced && patient === undefined,
       isPatient: patient !== undefined && call !== undefined,
-      size: operation.size,
+      size: execution.size,
       slots,
       placed: (position) => {
-        for (const acceptance of all) {
-          const { slot, early: delivery } = acceptance;
-          if (base < 0) this.#place(acceptance, position);
-          else if (delivery === undefined || queues.early.isOf(slot, delivery))
-            queues.shift(slot, position - base);
-        }
+        if (base < 0) execution.place(position);
+        else
+          for (const { slot, early: delivery } of all)
+            if (delivery === undefined || queues.early.isOf(slot, delivery))
+              queues.shift(slot, position - base);
         base = position;
       },
       commit: () => {
-        if (patient === undefined) operation.commit();
+        if (patient === undefined) execution.commit();
         else patient.written(this.#core.journal.syncsEveryCommit === true);
       },
-      refused: (error) => operation.refuse(error),
+      refused: (error) => execution.refuse(error),
     });
     for (const acceptance of early) {
       acceptance.early = this.#dispatcher.handEarly(acceptance.queue, acceptance.slot, entry);
@@ -225,52 +196,20 @@ export class Enqueuer {
   }
 
   /** Appends an empty entry to sync everything before it. `slots` are enqueued when it commits. */
-  #sync(operation: SendOperation, slots: readonly number[], durable: () => void): void {
+  #sync(execution: Execution, slots: readonly number[], durable: () => void): void {
     const { pipeline } = this.#core;
     try {
       pipeline.main.begin(0);
       pipeline.appendKept(pipeline.main, {
-        size: operation.size,
+        size: execution.size,
         slots,
         commit: durable,
-        refused: (error) => operation.refuse(error),
+        refused: (error) => execution.refuse(error),
       });
     } catch (caught) {
       // The journal is closing, which syncs what was already written.
-      operation.refuse(BrokerError.from(caught));
+      execution.refuse(BrokerError.from(caught));
     }
-  }
-
-  /** The acks and events that accompany a batch, unless the whole batch was rejected. */
-  #along(options: SendDetails, outcomes: readonly SendOutcome[], appended: AdmittedBatch | undefined): Along {
-    const { acks = [], append = [], transfer } = options;
-    const refused =
-      outcomes[0]?.ok === false && (options.allOrNothing === true || hasNoTarget(outcomes, options));
-    const isTransfer = transfer !== undefined;
-    if (refused || (acks.length + append.length === 0 && !isTransfer)) return NOTHING_ALONG;
-    return {
-      acks:
-        acks.length > 0
-          ? new AcksAlong(this.#core, acks, options)
-          : transfer && this.logsAlong?.positions(transfer.positions),
-      events: appended && this.logsAlong?.events(append, appended),
-      isTransfer,
-    };
-  }
-
-  #writeEvents(events: EventsAlong, bytes: number): void {
-    const { main } = this.#core.pipeline;
-    main.begin(bytes + events.bytes);
-    events.write();
-    this.#records++;
-    this.#synced = true;
-  }
-
-  #writeAcks(acks: SourceAlong): void {
-    const { main } = this.#core.pipeline;
-    if (this.#records++ === 0) main.begin(ENQUEUE_RECORD_BYTES);
-    this.#synced = true;
-    acks.write(main);
   }
 
   /** Marks each message as accepted, rejected or a duplicate. Returns whether there are duplicates. */
@@ -333,14 +272,13 @@ export class Enqueuer {
     return duplicates;
   }
 
-  /** Writes the entry and allocates slots. Their positions are offsets until the entry is appended. */
-  #write(messages: readonly OutgoingMessage[], outcomes: SendOutcome[], bytes: number, now: number): void {
-    const { main } = this.#core.pipeline;
+  /** Stores the accepted messages. The execution's outcomes are theirs. */
+  storeAll(messages: readonly OutgoingMessage[], execution: Execution, now: number): void {
+    const { outcomes } = execution;
     const { outboxPort } = this.#channels;
-    let original: Acceptance | undefined;
-    let stored: OutgoingMessage | undefined;
-    let kept: OutgoingMessage | undefined;
-    let keptSlot = -1;
+    // The last messages with content of their own, in the journal and in memory.
+    let stored = -1;
+    let kept = -1;
     for (let i = 0; i < outcomes.length; i++) {
       const outcome = outcomes[i];
       if (!(outcome instanceof Acceptance)) {
@@ -360,74 +298,21 @@ export class Enqueuer {
         }
       }
       const outboxMessage = outboxPort?.isRemote(outcome) === true ? outcome.enter(now) : undefined;
-      const enqueued = outboxMessage ?? this.#record.next(queue, message, now);
-      if (queue.groupedQueue.settings.durable) {
-        if (this.#records++ === 0) main.begin(bytes + messages.length * ENQUEUE_RECORD_BYTES);
-        // Outbox messages are always synced, so that a crash cannot cause their sequence to be reused.
-        if (message.transient !== true || outboxMessage !== undefined) this.#synced = true;
-        if (original !== undefined && sharesContent(message, stored)) {
-          outcome.original = original;
-          outcome.slot = this.#writer.refer(queue, enqueued, original.slot);
-        } else {
-          outcome.slot = this.#writer.store(queue, enqueued, message);
-          original = outcome;
-          stored = message;
-        }
-      } else if (sharesContent(message, kept)) {
-        outcome.slot = this.#writer.keepCopy(queue, enqueued, keptSlot);
-      } else {
-        outcome.slot = keptSlot = this.#writer.keep(queue, enqueued, message);
-        kept = message;
-      }
-      setExtras(this.#core, outcome.slot, enqueued);
-      if (outboxMessage !== undefined) continue;
-      const count = message.past?.deliveries ?? 0;
-      if (count > 0)
-        addEarlierDeliveries(this.#core.queues.table, main, { queue, slot: outcome.slot, count }, true);
-      this.#accept(outcome, message, enqueued);
+      const { durable } = queue.groupedQueue.settings;
+      const last = durable ? stored : kept;
+      const original =
+        last >= 0 && sharesContent(message, messages[last]) ? (outcomes[last] as Acceptance) : undefined;
+      execution.store(outcome, outboxMessage ?? this.#record.next(queue, message, now), message, original);
+      if (original === undefined && durable) stored = i;
+      else if (original === undefined) kept = i;
+      // Outbox messages are always synced, so that a crash cannot cause their sequence to be reused.
+      if (outboxMessage !== undefined) execution.needsSync = true;
+      else if (message.past !== undefined && message.past.deliveries > 0)
+        execution.addDeliveries(outcome, message.past.deliveries, true);
     }
-  }
-
-  #accept(outcome: Acceptance, message: OutgoingMessage, enqueued: EnqueueRecord): void {
-    const { sequence, enqueuedAt, expiresAt, delayedTo } = enqueued;
-    outcome.sequence = sequence;
-    outcome.enqueuedAt = enqueuedAt;
-    outcome.expiresAt = expiresAt;
-    outcome.delayedTo = delayedTo;
-    const { groupedQueue } = outcome.queue;
-    if (message.dedupId === undefined || groupedQueue.settings.dedupWindowMs === 0) return;
-    const { id, channel } = outcome;
-    const entry = { at: enqueuedAt, id, channel, sequence, enqueuedAt, expiresAt, delayedTo };
-    this.#core.queues.dedupIds.remember(groupedQueue, message.dedupId, entry);
-  }
-
-  /** Enqueues a message that is now durable. Returns false if its queue was deleted meanwhile, and counts no drop then. */
-  land(queue: Queue, slot: number): boolean {
-    const store = this.#core.queues;
-    if (queue.deleted) {
-      store.abandon(queue, slot);
-      return false;
-    }
-    store.land(queue, slot);
-    queue.groupedQueue.sent++;
-    return true;
-  }
-
-  /** Like `land`, for a message that was dispatched early. */
-  landEarly(slot: number, early: EarlyDelivery): void {
-    const deliveries = this.#core.queues.early;
-    if (deliveries.isOf(slot, early)) deliveries.end(slot);
-  }
-
-  /** Discards a message whose write failed. Uses `accepted.sequence`, since a rewind may renumber slots. */
-  abandon(queue: Queue, slot: number, accepted?: Pick<Acceptance, 'dedupId' | 'sequence'>): void {
-    const store = this.#core.queues;
-    if (accepted?.dedupId !== undefined)
-      store.dedupIds.forget(queue.groupedQueue, accepted.dedupId, accepted.sequence);
-    // Its entry may have held a reservation.
-    queue.groupedQueue.reservedBelow = 0;
-    store.abandon(queue, slot);
-    store.dropIfEmpty(queue);
+    const { faults } = this.#core;
+    if (faults !== undefined) execution.onEnqueued = faults.sent.bind(faults, messages);
+    if (isReporting(this.#core)) execution.onDurable = () => reportSent(this.#core, messages, outcomes);
   }
 }
 

@@ -5,7 +5,7 @@ import type { MessagePolicy, OutgoingMessage, Provenance } from '../../message.j
 import type { EnqueueRecord } from '../../records/records.js';
 import type { Queue } from '../state/grouped-queue.js';
 import type { Form } from './forms.js';
-import type { Acceptance } from './send-operation.js';
+import type { Acceptance } from './acceptance.js';
 import type { QueueSettings, SendOutcome } from '../../queue-types.js';
 
 /** The target of an outbox message, and the outbox that it waits in. */

@@ -1,6 +1,7 @@
 import { realTime, type Clock, type Timer } from '../../../base/clock.js';
 import type { EarlySender } from '../dispatch/early-deliveries.js';
-import type { Acceptance, SendOperation } from './send-operation.js';
+import type { Acceptance } from './acceptance.js';
+import type { Execution } from './execution.js';
 
 /** After a slow ack, the next early messages are synced at once: 1, then 2, 4 and so on up to this. */
 const SYNCS_AT_ONCE_MAX = 64;
@@ -27,7 +28,7 @@ export function mayBePatient(all: readonly Acceptance[], early: readonly Accepta
  * is still unacknowledged after the write, or if an operation waits for it.
  */
 export class PatientSend implements EarlySender {
-  readonly #operation: SendOperation;
+  readonly #execution: Execution;
   readonly #messages: readonly Acceptance[];
   readonly #sync: () => void;
   #unacknowledged: number;
@@ -37,8 +38,8 @@ export class PatientSend implements EarlySender {
   #hasTimedOut = false;
 
   /** `sync` must arrange for `commit` to be called once everything written so far is durable. */
-  constructor(operation: SendOperation, messages: readonly Acceptance[], sync: () => void) {
-    this.#operation = operation;
+  constructor(execution: Execution, messages: readonly Acceptance[], sync: () => void) {
+    this.#execution = execution;
     this.#messages = messages;
     this.#sync = sync;
     this.#unacknowledged = messages.length;
@@ -64,7 +65,7 @@ export class PatientSend implements EarlySender {
     this.#unacknowledged--;
     if (this.#unacknowledged > 0) return;
     this.#timer?.cancel();
-    this.#operation.answer();
+    this.#execution.answer();
   }
 
   awaited(): void {
@@ -89,6 +90,6 @@ export class PatientSend implements EarlySender {
     if (this.#committed) return;
     this.#committed = true;
     this.#timer?.cancel();
-    this.#operation.commit();
+    this.#execution.commit();
   }
 }

@@ -3,7 +3,7 @@ import type { CoreContext } from '../../core-context.js';
 import type { OutgoingMessage, Provenance, StoredMessage } from '../../message.js';
 import { newEvent, type EventDraft, type EventPlace, type MessageContent } from '../../ports/observer.js';
 import type { SendOutcome } from '../../queue-types.js';
-import { Acceptance } from '../enqueue/send-operation.js';
+import { Acceptance } from '../enqueue/acceptance.js';
 import type { Queue } from '../state/grouped-queue.js';
 import { messageIn, placeNamed, placeOf, Sent } from './reporting.js';
 import { storedContentOf } from './stored-content.js';

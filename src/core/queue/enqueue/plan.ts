@@ -1,6 +1,6 @@
 import type { BrokerError } from '../../errors.js';
 import type { OutgoingMessage } from '../../message.js';
-import type { PositionMove } from '../../queue-types.js';
+import type { PositionMove, SendOutcome } from '../../queue-types.js';
 import type { EntryWriter } from '../../records/entry-writer.js';
 import type { AdmittedBatch } from './admitted-batch.js';
 
@@ -22,6 +22,8 @@ export interface EventsAlong {
 export interface SourceAlong {
   /** Whether it needs a journal entry. */
   readonly durable: boolean;
+  /** Its message events link to the stored messages, so they come after those of the messages. */
+  readonly isReportedLast: boolean;
   write(w: EntryWriter): void;
   /** Called when the entry is about to be appended. */
   begin(): void;
@@ -37,11 +39,11 @@ export interface LogsAlong {
   positions(moves: readonly PositionMove[]): SourceAlong;
 }
 
-/** What the entry of a send holds besides its messages. */
-export interface Along {
-  readonly acks: SourceAlong | undefined;
-  readonly events: EventsAlong | undefined;
-  readonly isTransfer?: boolean;
+/** What one journal entry stores and removes. See `Execution`. */
+export interface Plan {
+  /** Each `Acceptance` among them is stored. If its queue is deleted before it arrives, a refusal takes its place. */
+  readonly outcomes: SendOutcome[];
+  readonly source: SourceAlong | undefined;
+  /** The estimated size of the content. */
+  readonly bytes: number;
 }
-
-export const NOTHING_ALONG: Along = { acks: undefined, events: undefined };

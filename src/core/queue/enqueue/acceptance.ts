@@ -1,0 +1,54 @@
+import type { ChannelName } from '../../channel-name.js';
+import type { OutgoingMessage } from '../../message.js';
+import { mintedId } from '../../message-codec.js';
+import type { SendResult } from '../../queue-types.js';
+import type { EnqueueRecord } from '../../records/records.js';
+import type { EarlyDelivery } from '../dispatch/early-deliveries.js';
+import type { Queue } from '../state/grouped-queue.js';
+import type { Origin } from './landing.js';
+
+/** An accepted message, which is also the result that its sender gets. */
+export class Acceptance implements SendResult {
+  readonly ok = true;
+  readonly duplicate = false;
+  readonly queue: Queue;
+  slot = -1;
+  sequence = 0;
+  enqueuedAt = 0;
+  expiresAt = 0;
+  delayedTo = 0;
+  /** Set if the message was dispatched before it was durable. */
+  early: EarlyDelivery | undefined;
+  /** The message whose stored content this one shares. */
+  original: Acceptance | undefined;
+  readonly dedupId: string | undefined;
+  readonly #ownId: string | undefined;
+
+  constructor(queue: Queue, { id, dedupId }: Pick<OutgoingMessage, 'id' | 'dedupId'>) {
+    this.queue = queue;
+    this.#ownId = id;
+    this.dedupId = dedupId;
+  }
+
+  /** Notes the record with which it has been stored. */
+  accept({ sequence, enqueuedAt, expiresAt, delayedTo }: EnqueueRecord): void {
+    this.sequence = sequence;
+    this.enqueuedAt = enqueuedAt;
+    this.expiresAt = expiresAt;
+    this.delayedTo = delayedTo;
+  }
+
+  // eslint-disable-next-line @typescript-eslint/class-literal-property-style -- a field would be stored for every sent message
+  get origin(): Origin {
+    return 'sender';
+  }
+
+  get channel(): ChannelName {
+    return this.queue.name;
+  }
+
+  // Lazy, because generating an id is the most expensive step here and few senders read it.
+  get id(): string {
+    return this.#ownId ?? this.original?.id ?? mintedId(this.queue.groupedQueue.mintId, this.sequence);
+  }
+}

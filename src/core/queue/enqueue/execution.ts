@@ -1,0 +1,199 @@
+import { deferred, type Deferred } from '../../../base/deferred.js';
+import type { CallNumber } from '../../call-types.js';
+import type { CoreContext } from '../../core-context.js';
+import { BrokerError } from '../../errors.js';
+import type { OutgoingMessage } from '../../message.js';
+import type { SendOutcome } from '../../queue-types.js';
+import type { PendingOperation } from '../../records/pipeline.js';
+import type { EnqueueRecord } from '../../records/records.js';
+import { addEarlierDeliveries } from '../dead-letter/earlier-deliveries.js';
+import { Acceptance } from './acceptance.js';
+import { setExtras } from './enqueue-record.js';
+import type { EnqueueWriter } from './enqueue-writer.js';
+import { abandonArrival, landArrival } from './landing.js';
+import type { EventsAlong, Plan, SourceAlong } from './plan.js';
+
+const QUEUE_GONE = new BrokerError('not-found', 'The queue was deleted');
+/** Estimated bytes that an entry needs for each record, besides the content. */
+const RECORD_BYTES = 128;
+
+/**
+ * Carries out a plan in one journal entry: it stores messages and events, removes their source, and enqueues the messages when the entry is
+ * durable (ADR-0099). Add the events and messages, and then call `finish` in the same tick.
+ */
+export class Execution implements PendingOperation {
+  position = -1;
+  readonly outcomes: SendOutcome[];
+  /** Called when the entry is durable, before its messages are in their queues. */
+  onDurable: (() => void) | undefined;
+  /** Called when they are in their queues, before any is dispatched. */
+  onEnqueued: ((outcomes: readonly SendOutcome[]) => void) | undefined;
+  /** False while nothing needs a journal entry. */
+  isWritten = false;
+  /** False while a crash may lose all that the entry has. */
+  needsSync = false;
+  readonly #core: CoreContext;
+  readonly #writer: EnqueueWriter;
+  readonly #plan: Plan;
+  #events: EventsAlong[] | undefined;
+  #done: Deferred<readonly SendOutcome[]> | undefined;
+  #answered = false;
+
+  constructor(core: CoreContext, writer: EnqueueWriter, plan: Plan) {
+    this.#core = core;
+    this.#writer = writer;
+    this.#plan = plan;
+    this.outcomes = plan.outcomes;
+    // The records that remove the source must follow the deferred records of its deliveries.
+    if (plan.source !== undefined) core.pipeline.flushDeferred();
+  }
+
+  get size(): number {
+    return this.outcomes.length;
+  }
+
+  get acks(): SourceAlong | undefined {
+    return this.#plan.source;
+  }
+
+  get slots(): readonly number[] {
+    const slots = this.#events?.flatMap((events) => events.slots) ?? [];
+    for (const outcome of this.outcomes) if (outcome instanceof Acceptance) slots.push(outcome.slot);
+    return slots;
+  }
+
+  #open(moreBytes: number): void {
+    if (this.isWritten) return;
+    this.isWritten = true;
+    this.#core.pipeline.main.begin(this.#plan.bytes + moreBytes + (this.size + 1) * RECORD_BYTES);
+  }
+
+  /** Add events before messages: if they are rejected, this throws, and there is nothing else to undo. */
+  addEvents(events: EventsAlong): void {
+    this.#open(events.bytes);
+    this.needsSync = true;
+    events.write();
+    (this.#events ??= []).push(events);
+  }
+
+  /** Stores one of the plan's outcomes. With `original`, it shares the content of that earlier message, whose queue is as durable as its own. */
+  store(
+    arrival: Acceptance,
+    enqueued: EnqueueRecord,
+    message: OutgoingMessage,
+    original: Acceptance | undefined,
+  ): void {
+    const { queue } = arrival;
+    const writer = this.#writer;
+    if (queue.groupedQueue.settings.durable) {
+      this.#open(0);
+      if (message.transient !== true) this.needsSync = true;
+      arrival.original = original;
+      arrival.slot =
+        original === undefined
+          ? writer.store(queue, enqueued, message)
+          : writer.refer(queue, enqueued, original.slot);
+    } else
+      arrival.slot =
+        original === undefined
+          ? writer.keep(queue, enqueued, message)
+          : writer.keepCopy(queue, enqueued, original.slot);
+    setExtras(this.#core, arrival.slot, enqueued);
+    arrival.accept(enqueued);
+    if (arrival.dedupId !== undefined) this.#remember(arrival, arrival.dedupId);
+  }
+
+  #remember(
+    { queue, id, channel, sequence, enqueuedAt, expiresAt, delayedTo }: Acceptance,
+    dedupId: string,
+  ): void {
+    if (queue.groupedQueue.settings.dedupWindowMs === 0) return;
+    const entry = { at: enqueuedAt, id, channel, sequence, enqueuedAt, expiresAt, delayedTo };
+    this.#core.queues.dedupIds.remember(queue.groupedQueue, dedupId, entry);
+  }
+
+  /** For a message that has just been stored. See `addEarlierDeliveries`. */
+  addDeliveries({ queue, slot }: Acceptance, count: number, isCounted: boolean): void {
+    const { queues, pipeline } = this.#core;
+    addEarlierDeliveries(queues.table, pipeline.main, { queue, slot, count }, isCounted);
+  }
+
+  /** Adds the removal of the source, and appends the entry with the call's result. Without an entry, the caller chooses when to `commit`. */
+  finish(call: CallNumber | undefined, result: unknown): void {
+    const { pipeline, calls } = this.#core;
+    const { source } = this.#plan;
+    if (source?.durable === true) {
+      this.#open(0);
+      this.needsSync = true;
+      source.write(pipeline.main);
+    }
+    source?.begin();
+    if (this.isWritten) this.place(calls.append(call, result, this, this.needsSync));
+  }
+
+  /** Makes the positions of the messages and events final, given that their entry starts at `base`. */
+  place(base: number): void {
+    const { queues } = this.#core;
+    if (this.#events !== undefined) for (const events of this.#events) events.place(base);
+    for (const outcome of this.outcomes) {
+      if (!(outcome instanceof Acceptance)) continue;
+      queues.place(outcome.slot, base);
+      if (outcome.original !== undefined) queues.live.share(queues.table.position(outcome.slot));
+    }
+  }
+
+  /** The caller's promise. Call it only once nothing can throw, or a rejection would go unhandled. */
+  wait(): Promise<readonly SendOutcome[]> {
+    this.#done ??= deferred<readonly SendOutcome[]>();
+    if (this.#answered) this.answer();
+    return this.#done.promise;
+  }
+
+  /** Answers the caller, which may happen before the commit. */
+  answer(): void {
+    this.#answered = true;
+    this.#done?.resolve(this.outcomes);
+  }
+
+  commit(): void {
+    const { outcomes } = this;
+    const { source } = this.#plan;
+    if (source?.isReportedLast === false) source.commit();
+    if (this.#events !== undefined) for (const events of this.#events) events.commit();
+    this.onDurable?.();
+    if (source?.isReportedLast === true) source.commit();
+    const deliveries = this.#core.queues.early;
+    for (let i = 0; i < outcomes.length; i++) {
+      const outcome = outcomes[i];
+      if (!(outcome instanceof Acceptance)) continue;
+      const { queue, slot, early } = outcome;
+      if (early !== undefined) {
+        if (deliveries.isOf(slot, early)) deliveries.end(slot);
+      } else if (!landArrival(this.#core, queue, slot, outcome.origin))
+        outcomes[i] = { ok: false, error: QUEUE_GONE };
+    }
+    this.onEnqueued?.(outcomes);
+    this.answer();
+  }
+
+  /** Fails the caller's promise. The messages may still be stored, but what waits for that must check whether it can go on. */
+  refuse(error: BrokerError): void {
+    for (const outcome of this.outcomes) if (outcome instanceof Acceptance) outcome.early?.end();
+    this.#done?.reject(error);
+  }
+
+  /** The write has failed. The messages are discarded, and the source keeps its own. */
+  lose(error: BrokerError): void {
+    const { queues } = this.#core;
+    for (const outcome of this.outcomes.toReversed()) {
+      if (!(outcome instanceof Acceptance)) continue;
+      const { queue, slot, dedupId, sequence } = outcome;
+      // The slot's own sequence may have been changed by a rewind.
+      if (dedupId !== undefined) queues.dedupIds.forget(queue.groupedQueue, dedupId, sequence);
+      abandonArrival(this.#core, queue, slot);
+    }
+    for (const events of this.#events?.toReversed() ?? []) events.lose(error);
+    this.#plan.source?.lose();
+    this.#done?.reject(error);
+  }
+}
