@@ -28,6 +28,7 @@ export function positionsAlong(
     for (const { log, durable } of moves) log.advancing?.delete(durable);
   };
   return {
+    takesEffect: 'when-durable',
     durable: true,
     isReportedLast: true,
     write(w) {

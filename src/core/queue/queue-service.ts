@@ -17,6 +17,7 @@ import { LockWaits } from './locks/lock-waits.js';
 import { Admission } from './enqueue/admission.js';
 import type { LogsAlong } from './enqueue/plan.js';
 import { Enqueuer } from './enqueue/enqueuer.js';
+import { Executor } from './enqueue/execution.js';
 import { FORMS, type Form } from './enqueue/forms.js';
 import { abandonArrival, landArrival } from './enqueue/landing.js';
 import type { SendDetails } from './enqueue/send-form.js';
@@ -100,6 +101,7 @@ export class QueueService {
     const underWay = new PendingDeadLetters(core);
     const lapsed = new LapsedLeases(core.queues);
     const admission = new Admission(core, channels);
+    const executor = new Executor(core);
     const mover = new Mover(core, { admission, channels, effects, bodies, underWay, lapsed });
     const deadLetters = new DeadLetters(core, { channels, effects, bodies, mover, underWay });
     this.pendingDeadLetters = underWay;
@@ -109,7 +111,7 @@ export class QueueService {
     this.admission = admission;
     const dispatcher = new Dispatcher(core, { channels, bodies, effects, deadLetters });
     this.dispatcher = dispatcher;
-    this.#enqueuer = new Enqueuer(core, { channels, deadLetters, admission: this.admission, dispatcher });
+    this.#enqueuer = new Enqueuer(core, { channels, deadLetters, admission, dispatcher, executor });
     this.#lapsed = lapsed;
     const serveDirty = (): void => dispatcher.serveDirty();
     this.browser = new Browser(core, { channels, bodies, effects, mover, deadLetters, serveDirty });
@@ -132,7 +134,7 @@ export class QueueService {
     this.locks = new LockService(core, { ...shared, returns, ids: lockIds });
     this.heldLeases = new HeldLeases(core, { effects, returns, locks: this.locks });
     this.chosen = new ChosenDeliveries(core, shared);
-    const writers = { admission: this.admission, enqueuer: this.#enqueuer, settlements: this.#settlements };
+    const writers = { admission, executor, enqueuer: this.#enqueuer, settlements: this.#settlements };
     this.commits = new Commits(core, { ...shared, ...writers });
     dispatcher.serveLocks = (groupedQueue, locks) => {
       const stop = this.chosen.serve(groupedQueue, locks);

@@ -2,7 +2,9 @@ import type { CoreContext } from '../../core-context.js';
 import { bodyBytesAt } from '../../message-codec.js';
 import type { Position } from '../../ports/journal.js';
 import { writeGroupState, writeReplace } from '../../records/commit-records.js';
+import type { EntryWriter } from '../../records/entry-writer.js';
 import { GroupHold } from '../dispatch/group-holds.js';
+import type { ImmediateSource } from '../enqueue/plan.js';
 import { reportAcked, reportLeasesEnded } from '../reports/deliveries.js';
 import { reportDrop } from '../reports/drops.js';
 import { isReporting, placeOf } from '../reports/reporting.js';
@@ -10,8 +12,13 @@ import { placeBack } from '../settle/returns.js';
 import { Effects } from '../state/effects.js';
 import type { CommitPlan, PlannedSettlement } from './commit-plan.js';
 
-/** The part of a commit's journal entry that concerns existing messages and groups. Call `write`, then `apply`, then `committed`. */
-export class CommitEntry {
+/** The part of a commit's journal entry that concerns existing messages and groups. */
+export class CommitEntry implements ImmediateSource {
+  readonly takesEffect = 'at-once';
+  /** The entry also has the call's result. */
+  readonly durable = true;
+  readonly size: number;
+  readonly #onDurable: () => void;
   readonly #core: CoreContext;
   readonly #plan: CommitPlan;
   readonly #at: number;
@@ -21,16 +28,16 @@ export class CommitEntry {
   /** The slots whose new content is in the entry. */
   readonly #stored: { readonly slot: number; readonly content: Uint8Array }[] = [];
 
-  constructor(core: CoreContext, plan: CommitPlan) {
+  constructor(core: CoreContext, plan: CommitPlan, onDurable: () => void) {
+    this.size = plan.settlements.length + plan.cancellations.length + plan.states.size;
+    this.#onDurable = onDurable;
     this.#core = core;
     this.#plan = plan;
     this.#at = core.clock.now();
     this.#hold = new GroupHold(core);
   }
 
-  /** Writes the records into the open main entry. */
-  write(): void {
-    const { main } = this.#core.pipeline;
+  write(main: EntryWriter): void {
     const effects = new Effects({ deferred: () => main });
     for (const { queue, sequence, given, content, delayedTo, uncounted } of this.#plan.settlements) {
       const { groupedQueue } = queue;
@@ -71,15 +78,14 @@ export class CommitEntry {
     }
   }
 
-  /** The entry has been written again, `by` bytes further on. */
   shift(by: number): void {
     const { queues } = this.#core;
     for (const { slot, content } of this.#stored)
       if (queues.unwritten.get(slot) === content) queues.shift(slot, by);
   }
 
-  /** The entry is durable. */
-  committed(): void {
+  commit(): void {
+    this.#onDurable();
     const { unwritten } = this.#core.queues;
     for (const { slot, content } of this.#stored) if (unwritten.get(slot) === content) unwritten.delete(slot);
     this.#hold.commit();

@@ -1,4 +1,3 @@
-import { deferred } from '../../../base/deferred.js';
 import type { Commit, CommitResult } from '../../commit-types.js';
 import type { CoreContext } from '../../core-context.js';
 import { BrokerError } from '../../errors.js';
@@ -9,6 +8,7 @@ import { DamagedBytes } from '../../ports/journal.js';
 import { notLeader } from '../../ports/leadership.js';
 import type { SendResult } from '../../queue-types.js';
 import type { Enqueuer } from '../enqueue/enqueuer.js';
+import type { Executor } from '../enqueue/execution.js';
 import { requireLock } from '../locks/held-lock.js';
 import type { Bodies } from '../state/bodies.js';
 import { readOrDamage, setAsideWaiting } from '../state/damaged-bodies.js';
@@ -17,11 +17,9 @@ import type { DedupEntry } from '../state/grouped-queue.js';
 import { CommitEntry } from './commit-entry.js';
 import { CommitPlanner, type CommitPlan, type PlannerParts } from './commit-plan.js';
 
-/** Estimated bytes that an entry needs for each change, besides its content. */
-const RECORD_BYTES = 128;
-
 interface Parts extends PlannerParts {
   readonly enqueuer: Enqueuer;
+  readonly executor: Executor;
   readonly bodies: Bodies;
   readonly effects: Effects;
   readonly serveDirty: () => void;
@@ -129,46 +127,19 @@ export class Commits {
   }
 
   async #carryOut(plan: CommitPlan, { sends = [], call }: Commit): Promise<CommitResult> {
-    const { pipeline, queues } = this.#core;
-    const { enqueuer } = this.#parts;
+    const { enqueuer, executor } = this.#parts;
     const outcomes = enqueuer.admitAll(sends, plan.admitted);
-    // The records must follow the deferred records of their deliveries.
-    pipeline.flushDeferred();
-    const size = sends.length + plan.settlements.length + plan.cancellations.length + plan.states.size;
-    pipeline.main.begin(plan.admitted.bytes + size * RECORD_BYTES);
-    const sending = enqueuer.writeAll(sends, outcomes);
+    const source = new CommitEntry(this.#core, plan, () => this.#pending--);
+    const execution = executor.begin({ outcomes, source, bytes: plan.admitted.bytes });
+    enqueuer.storeAll(sends, execution, this.#core.clock.now());
     // Copied now, because the outcome of a message changes if its queue is deleted before it arrives.
     const sent = [...outcomes] as SendResult[];
-    const entry = new CommitEntry(this.#core, plan);
-    entry.write();
-    this.#core.calls.record(pipeline.main, call, { sent });
-    const done = deferred<undefined>();
-    const { slots } = sending;
-    let base = -1;
-    pipeline.appendKept(pipeline.main, {
-      slots,
-      size,
-      placed: (position) => {
-        if (base < 0) sending.place(position);
-        else {
-          for (const slot of slots) queues.shift(slot, position - base);
-          entry.shift(position - base);
-        }
-        base = position;
-      },
-      commit: () => {
-        this.#pending--;
-        entry.committed();
-        sending.commit();
-        done.resolve(undefined);
-      },
-      refused: (error) => done.reject(error),
-    });
+    execution.finish(call, { sent });
     this.#pending++;
-    entry.apply(base);
+    const done = execution.wait();
     const moved = this.#moveDeadLetters(plan);
     this.#parts.serveDirty();
-    await Promise.all([done.promise, moved]);
+    await Promise.all([done, moved]);
     return { sent };
   }
 

@@ -12,6 +12,7 @@ import type { SendDetails } from './send-form.js';
 
 /** Acks in the journal entry of a send. Their messages are removed only if that entry becomes durable. */
 export class AcksAlong implements SourceAlong {
+  readonly takesEffect = 'when-durable';
   readonly isReportedLast: boolean;
   readonly #core: CoreContext;
   readonly #tokens: readonly LeaseToken[];

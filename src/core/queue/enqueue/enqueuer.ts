@@ -10,7 +10,6 @@ import type { AdmittedBatch } from './admitted-batch.js';
 import { sizeOf } from './batch-size.js';
 import { checkReservation, isRestorable } from './early-entries.js';
 import { ReusedRecord } from './enqueue-record.js';
-import { EnqueueWriter } from './enqueue-writer.js';
 import type { Form } from './forms.js';
 import type { SendDetails } from './send-form.js';
 import { queueIsFull } from '../state/bounds.js';
@@ -20,7 +19,7 @@ import type { DedupEntry, Queue } from '../state/grouped-queue.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { mayBePatient, PatientSend } from './patient-send.js';
 import { Acceptance } from './acceptance.js';
-import { Execution } from './execution.js';
+import type { Execution, Executor } from './execution.js';
 import type { SendOutcome, SendResult } from '../../queue-types.js';
 import { reportSent } from '../reports/enqueues.js';
 import { isReporting, placeNamed } from '../reports/reporting.js';
@@ -32,17 +31,23 @@ export class Enqueuer {
   readonly #deadLetters: DeadLetters;
   readonly #admission: Admission;
   readonly #dispatcher: Dispatcher;
-  readonly #writer: EnqueueWriter;
+  readonly #executor: Executor;
   readonly #record = new ReusedRecord();
   /** Set when the log service is connected. */
   logsAlong: LogsAlong | undefined;
 
   constructor(
     core: CoreContext,
-    parts: { channels: Channels; deadLetters: DeadLetters; admission: Admission; dispatcher: Dispatcher },
+    parts: {
+      channels: Channels;
+      deadLetters: DeadLetters;
+      admission: Admission;
+      dispatcher: Dispatcher;
+      executor: Executor;
+    },
   ) {
     this.#core = core;
-    this.#writer = new EnqueueWriter(core);
+    this.#executor = parts.executor;
     this.#channels = parts.channels;
     this.#deadLetters = parts.deadLetters;
     this.#admission = parts.admission;
@@ -72,7 +77,7 @@ export class Enqueuer {
     const events = isRejected
       ? undefined
       : appended && this.logsAlong?.events(options.append ?? [], appended);
-    const execution = new Execution(this.#core, this.#writer, {
+    const execution = this.#executor.begin({
       outcomes,
       source: removal,
       bytes: admitted.bytes,
@@ -125,15 +130,6 @@ export class Enqueuer {
     this.#decide(messages, admitted, outcomes, { now: this.#core.clock.now(), mayDrop: undefined });
     for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
     return outcomes;
-  }
-
-  /** Writes what `admitAll` has accepted into the open main entry. The caller appends that, and commits the execution. */
-  writeAll(messages: readonly OutgoingMessage[], outcomes: SendOutcome[]): Execution {
-    const execution = new Execution(this.#core, this.#writer, { outcomes, source: undefined, bytes: 0 });
-    // So that no other entry is begun.
-    execution.isWritten = true;
-    this.storeAll(messages, execution, this.#core.clock.now());
-    return execution;
   }
 
   /** The messages that may be dispatched before they are durable. */

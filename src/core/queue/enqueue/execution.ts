@@ -9,13 +9,28 @@ import type { EnqueueRecord } from '../../records/records.js';
 import { addEarlierDeliveries } from '../dead-letter/earlier-deliveries.js';
 import { Acceptance } from './acceptance.js';
 import { setExtras } from './enqueue-record.js';
-import type { EnqueueWriter } from './enqueue-writer.js';
+import { EnqueueWriter } from './enqueue-writer.js';
 import { abandonArrival, landArrival } from './landing.js';
-import type { EventsAlong, Plan, SourceAlong } from './plan.js';
+import type { EventsAlong, ImmediateSource, Plan, SourceAlong } from './plan.js';
 
 const QUEUE_GONE = new BrokerError('not-found', 'The queue was deleted');
 /** Estimated bytes that an entry needs for each record, besides the content. */
 const RECORD_BYTES = 128;
+
+/** Every way to remove a message in one place and store it in another begins here, and so does a send. */
+export class Executor {
+  readonly #core: CoreContext;
+  readonly #writer: EnqueueWriter;
+
+  constructor(core: CoreContext) {
+    this.#core = core;
+    this.#writer = new EnqueueWriter(core);
+  }
+
+  begin(plan: Plan): Execution {
+    return new Execution(this.#core, this.#writer, plan);
+  }
+}
 
 /**
  * Carries out a plan in one journal entry: it stores messages and events, removes their source, and enqueues the messages when the entry is
@@ -49,11 +64,13 @@ export class Execution implements PendingOperation {
   }
 
   get size(): number {
-    return this.outcomes.length;
+    const { source } = this.#plan;
+    return this.outcomes.length + (source?.takesEffect === 'at-once' ? source.size : 0);
   }
 
   get acks(): SourceAlong | undefined {
-    return this.#plan.source;
+    const { source } = this.#plan;
+    return source?.takesEffect === 'when-durable' ? source : undefined;
   }
 
   get slots(): readonly number[] {
@@ -127,8 +144,35 @@ export class Execution implements PendingOperation {
       this.needsSync = true;
       source.write(pipeline.main);
     }
+    if (source?.takesEffect === 'at-once') {
+      if (this.isWritten) calls.record(pipeline.main, call, result);
+      source.apply(this.isWritten ? this.#appendKept(source) : -1);
+      return;
+    }
     source?.begin();
     if (this.isWritten) this.place(calls.append(call, result, this, this.needsSync));
+  }
+
+  /** Appends the entry, which may have the only copy of its messages. Returns its position. */
+  #appendKept(source: ImmediateSource): number {
+    const { pipeline, queues } = this.#core;
+    const { slots, size } = this;
+    let base = -1;
+    pipeline.appendKept(pipeline.main, {
+      slots,
+      size,
+      placed: (position) => {
+        if (base < 0) this.place(position);
+        else {
+          for (const slot of slots) queues.shift(slot, position - base);
+          source.shift(position - base);
+        }
+        base = position;
+      },
+      commit: () => this.commit(),
+      refused: (error) => this.refuse(error),
+    });
+    return base;
   }
 
   /** Makes the positions of the messages and events final, given that their entry starts at `base`. */
@@ -158,10 +202,11 @@ export class Execution implements PendingOperation {
   commit(): void {
     const { outcomes } = this;
     const { source } = this.#plan;
-    if (source?.isReportedLast === false) source.commit();
+    const isSourceLast = this.acks?.isReportedLast === true;
+    if (!isSourceLast) source?.commit();
     if (this.#events !== undefined) for (const events of this.#events) events.commit();
     this.onDurable?.();
-    if (source?.isReportedLast === true) source.commit();
+    if (isSourceLast) source?.commit();
     const deliveries = this.#core.queues.early;
     for (let i = 0; i < outcomes.length; i++) {
       const outcome = outcomes[i];
@@ -193,7 +238,7 @@ export class Execution implements PendingOperation {
       abandonArrival(this.#core, queue, slot);
     }
     for (const events of this.#events?.toReversed() ?? []) events.lose(error);
-    this.#plan.source?.lose();
+    this.acks?.lose();
     this.#done?.reject(error);
   }
 }

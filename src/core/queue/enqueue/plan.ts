@@ -20,6 +20,7 @@ export interface EventsAlong {
 
 /** What a send takes from its source: acknowledgements, or the positions of logs. They take effect only if its entry becomes durable. */
 export interface SourceAlong {
+  readonly takesEffect: 'when-durable';
   /** Whether it needs a journal entry. */
   readonly durable: boolean;
   /** Its message events link to the stored messages, so they come after those of the messages. */
@@ -29,6 +30,22 @@ export interface SourceAlong {
   begin(): void;
   commit(): void;
   lose(): void;
+}
+
+/** A source that changes in memory as soon as its entry is appended. That entry is therefore written again until it is durable. */
+export interface ImmediateSource {
+  readonly takesEffect: 'at-once';
+  /** Whether it needs a journal entry. */
+  readonly durable: boolean;
+  /** How many changes it makes, for the estimate of the write backlog. */
+  readonly size: number;
+  write(w: EntryWriter): void;
+  /** `base` is the position of the entry, or -1 if none was needed. */
+  apply(base: number): void;
+  /** The entry has been written again, `by` bytes further on. */
+  shift(by: number): void;
+  /** The entry is durable. */
+  commit(): void;
 }
 
 /** Prepares the logs' part in the entry of a send. */
@@ -43,7 +60,7 @@ export interface LogsAlong {
 export interface Plan {
   /** Each `Acceptance` among them is stored. If its queue is deleted before it arrives, a refusal takes its place. */
   readonly outcomes: SendOutcome[];
-  readonly source: SourceAlong | undefined;
+  readonly source: SourceAlong | ImmediateSource | undefined;
   /** The estimated size of the content. */
   readonly bytes: number;
 }
