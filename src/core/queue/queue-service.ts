@@ -102,7 +102,7 @@ export class QueueService {
     const lapsed = new LapsedLeases(core.queues);
     const admission = new Admission(core, channels);
     const executor = new Executor(core);
-    const mover = new Mover(core, { admission, channels, effects, bodies, underWay, lapsed });
+    const mover = new Mover(core, { admission, executor, channels, effects, bodies, underWay, lapsed });
     const deadLetters = new DeadLetters(core, { channels, effects, bodies, mover, underWay });
     this.pendingDeadLetters = underWay;
     this.deadLetters = deadLetters;

@@ -11,7 +11,7 @@ import { requireKnownFeature, STORE_FEATURE_KIND } from '../ports/store-features
 import { setExtras } from '../queue/enqueue/enqueue-record.js';
 import type { StoredState } from '../queue/state/group-states.js';
 import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.js';
-import { applyTransfer } from '../queue/dead-letter/mover.js';
+import { applyTransfer } from '../queue/enqueue/transfer-record.js';
 import { applyPurge } from '../queue/settle/purge.js';
 import type { QueueService } from '../queue/queue-service.js';
 import { placeBack } from '../queue/settle/returns.js';

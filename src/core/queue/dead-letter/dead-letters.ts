@@ -277,10 +277,10 @@ export class DeadLetters {
         reRoutedFrom: queue.name,
         keepExpiry,
         keepLimit: false,
-        createMissing: target !== neededTarget(queue),
+        form: target === neededTarget(queue) ? 'redrive' : 'dead-letter',
         cause: reason,
         redrive: reason === 'max-receives' && queue.groupedQueue.settings.deadLetter?.inOrder === true,
-      };
+      } as const;
       return this.#mover.move(queue, slot, order);
     } catch (caught) {
       // A core limit is reached, or a needed target has just been deleted. Keep the message and retry.

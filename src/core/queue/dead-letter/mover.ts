@@ -4,26 +4,30 @@ import { ByteWriter } from '../../../base/bytes.js';
 import type { TakeOrder } from '../../browse-types.js';
 import type { ChannelName } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
+import { BrokerError } from '../../errors.js';
 import type { OutgoingMessage, Provenance } from '../../message.js';
-import type { MessageView } from '../../message-codec.js';
-import { bodyBytesAt, encodeMessage } from '../../message-codec.js';
+import { encodeMessage, MessageView, type EncodedMessage } from '../../message-codec.js';
 import { setAsidePicked } from '../state/damaged-bodies.js';
-import type { PendingOperation } from '../../records/pipeline.js';
 import type { EnqueueRecord } from '../../records/records.js';
 import { RecordType, writeEnqueueRecord, writeSequences } from '../../records/records.js';
 import { DamagedBytes } from '../../ports/journal.js';
 import { TAKEN_SUFFIX } from '../../group-names.js';
 import type { Admission } from '../enqueue/admission.js';
+import { PassedOn } from '../enqueue/acceptance.js';
+import type { Destination } from '../enqueue/admitted-batch.js';
+import type { Execution, Executor } from '../enqueue/execution.js';
+import { leavingAtOnce, type Picked } from '../enqueue/picked-source.js';
+import type { ImmediateSource } from '../enqueue/plan.js';
 import { FORMS } from '../enqueue/forms.js';
 import { newEnqueueRecord, setExtras } from '../enqueue/enqueue-record.js';
 import type { Bodies } from '../state/bodies.js';
 import type { Channels } from '../state/channels.js';
-import { addEarlierDeliveries, firstReceiveTime, totalDeliveries } from './earlier-deliveries.js';
+import { firstReceiveTime, totalDeliveries } from './earlier-deliveries.js';
 import type { Effects } from '../state/effects.js';
 import type { Queue } from '../state/grouped-queue.js';
 import type { LapsedLeases } from '../settle/lapsed-leases.js';
 import type { PendingDeadLetters } from './pending-dead-letters.js';
-import type { Address, Handling } from '../enqueue/outbox-port.js';
+import type { Handling } from '../enqueue/outbox-port.js';
 import type { DeadLetterCopy } from '../../dead-letter-types.js';
 import type { DeadLetterReason, SettleReport } from '../../queue-types.js';
 import { expectCopy, reportArrived } from '../reports/enqueues.js';
@@ -38,19 +42,11 @@ export interface MoveOrder extends Pick<TakeOrder, 'replacement' | 'priority' | 
   readonly keepExpiry: boolean;
   /** Whether the message keeps its own delivery limit. */
   readonly keepLimit: boolean;
-  /** A dead letter has `createMissing` instead. */
-  readonly form?: 'move' | 'take';
-  readonly createMissing?: boolean;
+  readonly form: 'move' | 'take' | 'dead-letter' | 'redrive';
   /** The message keeps the number of its deliveries and the time of the first, and a late acknowledgement still finds it. */
   readonly redrive?: boolean;
   /** For message events: why it is dead-lettered, or else who moves it. */
   readonly cause: DeadLetterReason | SettleReport | undefined;
-}
-
-/** A move order. With an `address`, it goes through the outbox to another partition. */
-interface Move extends MoveOrder {
-  readonly address?: Address | undefined;
-  readonly provenance?: Provenance | undefined;
 }
 
 /** A pending message and the queue that it will enter. */
@@ -66,6 +62,7 @@ export class Mover {
   readonly #admission: Admission;
   readonly #channels: Channels;
   readonly #effects: Effects;
+  readonly #executor: Executor;
   readonly #bodies: Bodies;
   readonly #underWay: PendingDeadLetters;
   readonly #lapsed: LapsedLeases;
@@ -76,6 +73,7 @@ export class Mover {
       admission: Admission;
       channels: Channels;
       effects: Effects;
+      executor: Executor;
       bodies: Bodies;
       underWay: PendingDeadLetters;
       lapsed: LapsedLeases;
@@ -85,6 +83,7 @@ export class Mover {
     this.#admission = parts.admission;
     this.#channels = parts.channels;
     this.#effects = parts.effects;
+    this.#executor = parts.executor;
     this.#bodies = parts.bodies;
     this.#underWay = parts.underWay;
     this.#lapsed = parts.lapsed;
@@ -94,69 +93,65 @@ export class Mover {
    * Moves one message from any state. Unless its form creates it, a missing target throws `not-found` and
    * nothing changes. Returns a promise if it has to wait for the body, or for the outcome of the target's deletion.
    */
-  move(queue: Queue, slot: number, given: MoveOrder): Promise<void> | undefined {
-    const form = FORMS[given.form ?? (given.createMissing === true ? 'dead-letter' : 'redrive')];
-    const deletion = this.#admission.deletionToAwait(form, [{ channel: given.target }]);
-    if (deletion !== undefined) return this.#moveAfter(deletion, { queue, slot }, given);
-    const place = given.isExactTarget === true ? given.target : this.#placeIn(queue, given.target);
-    const { queue: target, address } = this.#admission.admitStored(form).destinationOf(place);
-    const provenance = isReporting(this.#core) ? this.#report(queue, slot, given) : undefined;
-    const order: Move = { ...given, address, provenance };
-    this.#core.queues.pick(queue, slot);
-    if (given.replacement !== undefined) {
-      const w = new ByteWriter();
-      encodeMessage(
-        w,
-        { ...given.replacement, channel: place },
-        queue.groupedQueue.mintId,
-        this.#core.queues.table.sequence(slot),
-      );
-      this.#carry({ queue, slot, target, order, body: w.buffer.subarray(0, w.length) });
-      return undefined;
-    }
-    if (queue.groupedQueue.settings.durable && target.groupedQueue.settings.durable) {
-      this.#transfer(queue, slot, target, order);
-      return undefined;
-    }
-    // One of the queues is not durable, so the body has to be copied.
-    const body = this.#bodies.peek(slot);
-    if (body !== undefined) {
-      this.#carry({ queue, slot, target, order, body });
-      return undefined;
-    }
-    return this.#bodies.read(slot).then(
-      (read) => {
-        const isGone = target.deleted || this.#channels.beingDeleted.has(target.groupedQueue.base.name);
-        if (queue.deleted || isGone) this.#return(queue, slot);
-        else this.#carry({ queue, slot, target, order, body: read });
-      },
-      (caught: unknown) => {
-        if (caught instanceof DamagedBytes) {
-          setAsidePicked(this.#core, slot, caught);
-          return;
-        }
-        this.#core.log.error('Failed to read a message in order to move it; it stays in its queue', {
-          error: String(caught),
-        });
-        this.#return(queue, slot);
-      },
-    );
+  move(queue: Queue, slot: number, order: MoveOrder): Promise<void> | undefined {
+    return this.#move({ queue, slot }, order, undefined);
   }
 
-  async #moveAfter(
-    deletion: Promise<void>,
-    { queue, slot }: { queue: Queue; slot: number },
-    order: MoveOrder,
-  ): Promise<void> {
+  /** `read` is the message's content, if it has just been read from the disk. */
+  #move(from: Picked, order: MoveOrder, read: Uint8Array | undefined): Promise<void> | undefined {
+    const { queue, slot } = from;
+    const form = FORMS[order.form];
+    const deletion = this.#admission.deletionToAwait(form, [{ channel: order.target }]);
+    if (deletion !== undefined)
+      return this.#moveAfter(
+        deletion.then(() => undefined),
+        from,
+        order,
+      );
+    const place = order.isExactTarget === true ? order.target : this.#placeIn(queue, order.target);
+    const destination = this.#admission.admitStored(form).destinationOf(place);
+    const isTransfer = order.replacement === undefined && isDurable(queue) && isDurable(destination.queue);
+    const content = isTransfer ? undefined : (read ?? this.#contentOf(from, order));
+    if (!isTransfer && content === undefined) return this.#moveAfter(this.#bodies.read(slot), from, order);
+    const provenance = isReporting(this.#core) ? this.#report(queue, slot, order) : undefined;
+    const handling = this.#handling(slot, order, provenance);
     this.#core.queues.pick(queue, slot);
-    await deletion;
+    if (content === undefined) this.#transfer(from, destination, handling, order.redrive === true);
+    else this.#carry(from, destination, handling, content);
+    return undefined;
+  }
+
+  /** Keeps the message picked while it waits, and then begins again, because its target may have changed. */
+  async #moveAfter(waiting: Promise<Uint8Array | undefined>, from: Picked, order: MoveOrder): Promise<void> {
+    const { queue, slot } = from;
+    this.#core.queues.pick(queue, slot);
     try {
+      const read = await waiting;
       if (queue.deleted) this.#return(queue, slot);
-      else await this.move(queue, slot, order);
-    } catch {
-      // The target is gone, or cannot be created.
+      else await this.#move(from, order, read);
+    } catch (caught) {
+      if (caught instanceof DamagedBytes) {
+        setAsidePicked(this.#core, slot, caught);
+        return;
+      }
+      // A missing target is no fault of the broker.
+      if (BrokerError.from(caught).kind !== 'not-found')
+        this.#core.log.error('Failed to move a message; it stays in its queue', { error: String(caught) });
       this.#return(queue, slot);
     }
+  }
+
+  /** Undefined if it has to be read from the disk. */
+  #contentOf({ queue, slot }: Picked, { replacement, target }: MoveOrder): Uint8Array | undefined {
+    if (replacement === undefined) return this.#bodies.peek(slot);
+    const w = new ByteWriter();
+    encodeMessage(
+      w,
+      { ...replacement, channel: target },
+      queue.groupedQueue.mintId,
+      this.#core.queues.table.sequence(slot),
+    );
+    return w.buffer.subarray(0, w.length);
   }
 
   #report(queue: Queue, slot: number, { cause, target: name }: MoveOrder): Provenance | undefined {
@@ -193,7 +188,7 @@ export class Mover {
   }
 
   /** What a moved message brings to its target, in this partition or in another. */
-  #handling(slot: number, order: Move): Handling {
+  #handling(slot: number, order: MoveOrder, provenance: Provenance | undefined): Handling {
     const { table } = this.#core.queues;
     const { expiresAt = 0, maxReceiveCount = 0, maxReceiveQueue = '' } = table.extras.get(slot) ?? {};
     const limit = { maxReceiveCount, maxReceiveQueue: maxReceiveQueue as ChannelName };
@@ -204,11 +199,11 @@ export class Mover {
       reRoutedFrom: order.reRoutedFrom,
       deliveries: order.redrive === true ? totalDeliveries(table, slot) : 0,
       ...this.#earlierTimes(slot, order),
-      provenance: order.provenance,
+      provenance,
     };
   }
 
-  #earlierTimes(slot: number, { redrive }: Move): Pick<Handling, 'enqueuedAt' | 'firstReceivedAt'> {
+  #earlierTimes(slot: number, { redrive }: MoveOrder): Pick<Handling, 'enqueuedAt' | 'firstReceivedAt'> {
     if (redrive !== true) return {};
     const { queues, limits } = this.#core;
     const { table } = queues;
@@ -220,53 +215,66 @@ export class Mover {
   }
 
   /** Undefined for a message without one. The body is not read, so it is the priority that the message had in its queue. */
-  #priorityOf(slot: number, order: Move): number | undefined {
+  #priorityOf(slot: number, order: MoveOrder): number | undefined {
     const { queues } = this.#core;
     if (order.priority !== undefined) return order.priority || undefined;
     return priorityAt(queues.queueOf(slot).groupedQueue.settings, queues.table.priority(slot));
   }
 
-  #enqueued(slot: number, target: Queue, order: Move, entry: 'main' | 'deferred'): EnqueueRecord {
+  #recordFor({ queue, address }: Destination, handling: Handling, entry: 'main' | 'deferred'): EnqueueRecord {
     const { outboxPort } = this.#channels;
-    const handling = this.#handling(slot, order);
     const now = this.#core.clock.now();
-    if (outboxPort === undefined || order.address === undefined)
-      return newEnqueueRecord(target, handling, now);
+    if (outboxPort === undefined || address === undefined) return newEnqueueRecord(queue, handling, now);
     return entry === 'deferred'
-      ? outboxPort.enterDeferred(order.address, handling, now)
-      : outboxPort.enter(order.address, handling, now);
+      ? outboxPort.enterDeferred(address, handling, now)
+      : outboxPort.enter(address, handling, now);
   }
 
-  #transfer(queue: Queue, slot: number, target: Queue, order: Move): void {
-    const { queues, pipeline } = this.#core;
-    const sequence = queues.table.sequence(slot);
-    const enqueued = this.#enqueued(slot, target, order, 'deferred');
-    // On the way to another partition, the envelope carries the number.
-    const isLocalRedrive = order.redrive === true && order.address === undefined;
-    const count = isLocalRedrive ? totalDeliveries(queues.table, slot) : 0;
-    const w = pipeline.deferred(128);
-    w.u8(RecordType.transfer);
-    w.u32(queue.groupedQueue.base.id);
-    w.u64(sequence);
-    writeEnqueueRecord(w, enqueued);
-    applyTransfer(this.#core, { queue, slot, target, enqueued });
-    expectCopy(this.#core, slot, order.provenance);
-    addEarlierDeliveries(queues.table, w, { queue: target, slot, count });
-    if (isLocalRedrive && !queue.isOrdered) this.#lapsed.noteDeadLetter(queue.groupedQueue, sequence, slot);
-    pipeline.syncDeferred(this.#landing(target, slot));
+  #transfer(from: Picked, destination: Destination, handling: Handling, isRedrive: boolean): void {
+    const { queue, slot } = from;
+    const sequence = this.#core.queues.table.sequence(slot);
+    // On the way to another partition, the envelope carries the number of deliveries.
+    const isLocal = destination.address === undefined;
+    const arrival = new PassedOn(destination.queue, 'move', NO_IDS);
+    const enqueued = this.#recordFor(destination, handling, 'deferred');
+    this.#begin([arrival], undefined, 0).transfer(from, arrival, enqueued, {
+      deliveries: isLocal ? (handling.deliveries ?? 0) : 0,
+      onDoubt: () => this.#channels.outboxPort?.doubt(destination.queue),
+    });
+    expectCopy(this.#core, slot, handling.provenance);
+    if (isRedrive && isLocal && !queue.isOrdered)
+      this.#lapsed.noteDeadLetter(queue.groupedQueue, sequence, slot);
   }
 
-  #landing(target: Queue, slot: number): PendingOperation {
-    this.#underWay.left(target.groupedQueue);
-    const land = (): void => {
-      this.#land(target, slot);
+  /** Copies the content, because it is new or one of the queues is not durable. */
+  #carry(from: Picked, destination: Destination, handling: Handling, encoded: Uint8Array): void {
+    const { queue: target } = destination;
+    const { body } = new MessageView(encoded, this.#core.translators);
+    const message: EncodedMessage = { channel: target.name, body, encoded };
+    const arrival = new PassedOn(target, 'move', NO_IDS);
+    // A copy in memory needs no entry, so the removal goes into the deferred batch, as that of an acknowledgement does.
+    const source = isDurable(target) ? leavingAtOnce(this.#core, from) : undefined;
+    const execution = this.#begin([arrival], source, encoded.length);
+    execution.store(arrival, this.#recordFor(destination, handling, 'main'), message, undefined);
+    expectCopy(this.#core, arrival.slot, handling.provenance);
+    execution.finish(undefined, undefined);
+    if (source !== undefined) return;
+    execution.commit();
+    this.#effects.remove(from.queue.groupedQueue, [this.#core.queues.table.sequence(from.slot)]);
+    this.#core.queues.remove(from.queue, from.slot);
+  }
+
+  /** Calls that report counts wait for the arrivals of this execution. */
+  #begin(arrivals: readonly PassedOn[], source: ImmediateSource | undefined, bytes: number): Execution {
+    const execution = this.#executor.begin({ outcomes: [...arrivals], source, bytes });
+    for (const { queue } of arrivals) this.#underWay.left(queue.groupedQueue);
+    execution.onDurable = () => {
+      for (const { queue, slot } of arrivals) {
+        this.#underWay.landed(queue.groupedQueue);
+        if (isReporting(this.#core)) reportArrived(this.#core, queue, slot);
+      }
     };
-    // If the write fails, the journal still has the message in its old queue. In memory the move stands.
-    const lose = (): void => {
-      this.#channels.outboxPort?.doubt(target);
-      land();
-    };
-    return { position: -1, slots: [slot], commit: land, lose };
+    return execution;
   }
 
   #land(target: Queue, slot: number, isSpare = false): void {
@@ -278,39 +286,6 @@ export class Mover {
       if (!isSilent) countDrops(this.#core, target, 'deleted');
       store.abandon(target, slot);
     } else store.land(target, slot);
-  }
-
-  #carry(m: { queue: Queue; slot: number; target: Queue; order: Move; body: Uint8Array }): void {
-    const { queue, slot, target, order, body } = m;
-    const { queues, pipeline } = this.#core;
-    // Between durable queues, one entry has both the copy and the removal. Earlier records about the message must precede it.
-    const isOneEntry = queue.groupedQueue.settings.durable && target.groupedQueue.settings.durable;
-    if (isOneEntry) pipeline.flushDeferred();
-    const enqueued = this.#enqueued(slot, target, order, 'main');
-    const stored = { length: body.length, bodyBytes: bodyBytesAt(body, 0, body.length) };
-    if (!target.groupedQueue.settings.durable) {
-      const kept = queues.allocate(target, enqueued, -1, stored);
-      queues.table.keepInMemory(kept, Buffer.from(body));
-      setExtras(this.#core, kept, enqueued);
-      expectCopy(this.#core, kept, order.provenance);
-      if (isReporting(this.#core)) reportArrived(this.#core, target, kept);
-      queues.land(target, kept);
-    } else {
-      const { main } = pipeline;
-      main.begin(body.length + 256);
-      if (isOneEntry) this.#writeRemove(queue, slot);
-      main.u8(RecordType.send);
-      writeEnqueueRecord(main, enqueued);
-      main.u32(body.length);
-      const at = main.offset;
-      main.bytes(body);
-      const moved = queues.allocateUnplaced(target, enqueued, at, stored);
-      setExtras(this.#core, moved, enqueued);
-      expectCopy(this.#core, moved, order.provenance);
-      this.#keep([{ target, slot: moved }]);
-    }
-    if (!isOneEntry) this.#effects.remove(queue.groupedQueue, [queues.table.sequence(slot)]);
-    queues.remove(queue, slot);
   }
 
   /** Adds the removal of a message to the open main entry. */
@@ -396,26 +371,10 @@ export class Mover {
   }
 }
 
-/** Applies a transfer record in memory, leaving the slot pending in `target`. Replay uses this too. */
-export function applyTransfer(
-  core: Pick<CoreContext, 'queues'>,
-  t: { queue: Queue; slot: number; target: Queue; enqueued: EnqueueRecord },
-): void {
-  const { table } = core.queues;
-  const { enqueued } = t;
-  core.queues.moveToQueue(t.queue, t.slot, t.target, enqueued.sequence);
-  const c = table.chunk(t.slot);
-  const i = table.index(t.slot);
-  c.enqueuedAt[i] = enqueued.enqueuedAt;
-  c.priority[i] = enqueued.priority;
-  const extras = table.extrasOf(t.slot);
-  extras.expiresAt = enqueued.expiresAt;
-  extras.delayedTo = enqueued.delayedTo;
-  extras.maxReceiveCount = enqueued.maxReceiveCount;
-  extras.maxReceiveQueue = enqueued.maxReceiveQueue;
-  extras.reRoutedFrom = enqueued.reRoutedFrom;
-  extras.uncounted = 0;
-  if (extras.wasInterrupted === true) extras.wasInterrupted = false;
+const NO_IDS = {};
+
+function isDurable({ groupedQueue }: Queue): boolean {
+  return groupedQueue.settings.durable;
 }
 
 /** A dead letter as a new message, without the original's delivery policy. */

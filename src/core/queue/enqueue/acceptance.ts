@@ -52,3 +52,17 @@ export class Acceptance implements SendResult {
     return this.#ownId ?? this.original?.id ?? mintedId(this.queue.groupedQueue.mintId, this.sequence);
   }
 }
+
+/** A message that the broker passes on, for which no sender waits. */
+export class PassedOn extends Acceptance {
+  readonly #origin: Origin;
+
+  constructor(queue: Queue, origin: Origin, ids: Pick<OutgoingMessage, 'id' | 'dedupId'>) {
+    super(queue, ids);
+    this.#origin = origin;
+  }
+
+  override get origin(): Origin {
+    return this.#origin;
+  }
+}

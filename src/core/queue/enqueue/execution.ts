@@ -11,6 +11,8 @@ import { Acceptance } from './acceptance.js';
 import { setExtras } from './enqueue-record.js';
 import { EnqueueWriter } from './enqueue-writer.js';
 import { abandonArrival, landArrival } from './landing.js';
+import type { Picked } from './picked-source.js';
+import { applyTransfer, writeTransfer } from './transfer-record.js';
 import type { EventsAlong, ImmediateSource, Plan, SourceAlong } from './plan.js';
 
 const QUEUE_GONE = new BrokerError('not-found', 'The queue was deleted');
@@ -133,6 +135,31 @@ export class Execution implements PendingOperation {
   addDeliveries({ queue, slot }: Acceptance, count: number, isCounted: boolean): void {
     const { queues, pipeline } = this.#core;
     addEarlierDeliveries(queues.table, pipeline.main, { queue, slot, count }, isCounted);
+  }
+
+  /**
+   * In place of `store` and `finish`, for a plan without a source whose one message goes from a durable queue to another. A record in the
+   * deferred batch moves it at once, without its body. If that write fails, the move stands in memory, and `onDoubt` is called.
+   */
+  transfer(
+    from: Picked,
+    arrival: Acceptance,
+    enqueued: EnqueueRecord,
+    after: { deliveries: number; onDoubt: () => void },
+  ): void {
+    const { pipeline, queues } = this.#core;
+    const { slot } = from;
+    const transfer = { queue: from.queue, slot, target: arrival.queue, enqueued };
+    const w = pipeline.deferred(RECORD_BYTES);
+    writeTransfer(this.#core, w, transfer);
+    applyTransfer(this.#core, transfer);
+    addEarlierDeliveries(queues.table, w, { queue: arrival.queue, slot, count: after.deliveries }, false);
+    arrival.slot = slot;
+    const lose = (): void => {
+      after.onDoubt();
+      this.commit();
+    };
+    pipeline.syncDeferred({ position: -1, slots: [slot], commit: () => this.commit(), lose });
   }
 
   /** Adds the removal of the source, and appends the entry with the call's result. Without an entry, the caller chooses when to `commit`. */

@@ -8,6 +8,8 @@ const ORIGINS = {
   sender: { isSent: true, isDropped: false },
   /** A log's fan-out, or another partition's outbox. */
   relay: { isSent: true, isDropped: true },
+  /** Another queue of this partition. */
+  move: { isSent: false, isDropped: true },
 } as const;
 
 export type Origin = keyof typeof ORIGINS;
