@@ -4,12 +4,12 @@ import { BrokerError } from '../errors.js';
 import type { OutgoingMessage } from '../message.js';
 import { mintedId } from '../message-codec.js';
 import type { PendingOperation } from '../records/pipeline.js';
-import { RecordType, writeSequences } from '../records/records.js';
+import { RecordType } from '../records/records.js';
 import type { EventsAlong } from '../queue/enqueue/plan.js';
 import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.js';
 import { FORMS } from '../queue/enqueue/forms.js';
 import { sizeOf, sizeOfPacked } from '../queue/enqueue/batch-size.js';
-import type { Queue } from '../queue/state/grouped-queue.js';
+import { leavingWhenDurable, type Picked } from '../queue/enqueue/picked-source.js';
 import type { PartedEvents } from '../queue/enqueue/outbox-port.js';
 import type { QueueService } from '../queue/queue-service.js';
 import { isReporting } from '../queue/reports/reporting.js';
@@ -100,7 +100,7 @@ export class Appends {
     { createMissing = false, call }: AppendOptions,
   ): Promise<readonly AppendResult[]> {
     const admitted = this.#queues.admission.admit(FORMS.send, sizeOf(events), events, undefined);
-    const operation = this.#operation(events, admitted, createMissing, undefined);
+    const operation = this.#operation(events, admitted, createMissing, false);
     this.#write(operation, new ObjectList(operation.parted?.here ?? events), admitted.bytes, call);
     return operation.outcome();
   }
@@ -112,7 +112,7 @@ export class Appends {
     try {
       const admitted = this.#queues.admission.admit(FORMS.send, sizeOfPacked(events), [events], undefined);
       const log = this.#host.forAppend(events.channel, false);
-      const operation = new AppendOperation(this, [{ log, at: 0, first: 0, end: 0 }], admitted, undefined);
+      const operation = new AppendOperation(this, [{ log, at: 0, first: 0, end: 0 }], admitted);
       operation.packedCount = events.bodyLengths.length;
       this.#write(operation, new PackedList(events), admitted.bytes);
       return operation.outcome();
@@ -127,24 +127,25 @@ export class Appends {
    */
   forward(
     events: readonly OutgoingMessage[],
-    from: Sender | undefined,
+    from: Picked | undefined,
     ended: (written: boolean) => void,
   ): void {
     const admitted = this.#queues.admission.admitStored(FORMS['routed-dead-letter']);
-    const operation = this.#operation(events, admitted, false, from);
-    operation.ended = ended;
-    // The remove record must follow the deferred record of its delivery.
-    this.#core.pipeline.flushDeferred();
-    this.#write(
-      operation,
-      new ObjectList(operation.parted?.here ?? events),
-      events.reduce((sum, event) => sum + eventBytes(event), 0),
-    );
+    const along = this.#along(events, this.#operation(events, admitted, false, from !== undefined));
+    const source = from && leavingWhenDurable(this.#core, from);
+    const execution = this.#queues.executor.begin({ outcomes: [], source, bytes: 0 });
+    execution.onEnqueued = () => ended(true);
+    execution.onLost = () => ended(false);
+    execution.addEvents(along);
+    execution.finish(undefined, undefined);
   }
 
   /** Prepares events for the entry of a send, a move or an intake. Throws `not-found` and the errors of an append. */
   along(all: readonly OutgoingMessage[], admitted: AdmittedBatch): EventsAlong {
-    const operation = this.#operation(all, admitted, false, undefined);
+    return this.#along(all, this.#operation(all, admitted, false, false));
+  }
+
+  #along(all: readonly OutgoingMessage[], operation: AppendOperation): EventsAlong {
     const bytes = all.reduce((sum, event) => sum + eventBytes(event), 0);
     const events = new ObjectList(operation.parted?.here ?? all);
     return {
@@ -159,26 +160,11 @@ export class Appends {
     };
   }
 
-  /** The record that removes a dead letter from its source queue. */
-  departure({ queue, slot }: Sender): NonNullable<PendingOperation['acks']> {
-    const { groupedQueue } = queue;
-    const sequence = this.#core.queues.table.sequence(slot);
-    return {
-      durable: groupedQueue.settings.durable,
-      write: (w) => {
-        if (!groupedQueue.settings.durable || queue.deleted) return;
-        w.u8(RecordType.remove);
-        w.u32(groupedQueue.base.id);
-        writeSequences(w, [sequence]);
-      },
-    };
-  }
-
   #operation(
     events: readonly OutgoingMessage[],
     admitted: AdmittedBatch,
     createsLogs: boolean,
-    from: Sender | undefined,
+    areForwarded: boolean,
   ): AppendOperation {
     const { form } = admitted;
     const parted = this.#queues.channels.outboxPort?.sortEvents(events, form);
@@ -188,9 +174,9 @@ export class Appends {
       if (log.batches !== undefined)
         admitMessages(this.#core, log, (parted?.here ?? events).slice(at, runs[r + 1]?.at));
     }
-    const operation = new AppendOperation(this, runs, admitted, from);
+    const operation = new AppendOperation(this, runs, admitted);
     if (isReporting(this.#core))
-      operation.copies.report = new AppendReport(this.#core, parted?.here ?? events, from !== undefined);
+      operation.copies.report = new AppendReport(this.#core, parted?.here ?? events, areForwarded);
     operation.parted = parted;
     return operation;
   }
@@ -227,7 +213,6 @@ export class Appends {
   #fill(operation: AppendOperation, events: EventList): void {
     const { main } = this.#core.pipeline;
     try {
-      operation.acks?.write(main);
       this.#writeEvents(operation, events);
       for (const run of operation.runs) {
         if (run.log.targets.length > 0) this.#fanOut.write(run, events, operation);
@@ -299,7 +284,6 @@ export class Appends {
       log.committed = Math.max(log.committed, end - 1);
       log.batches?.commit(log.index.endOffset(end - 1));
     }
-    if (operation.from !== undefined) this.#leave(operation.from);
     operation.copies.report?.emit(runs);
     this.#fanOut.land(operation.copies);
     this.#core.faults?.fannedOut(operation.copies, logsByPosition(runs));
@@ -309,15 +293,8 @@ export class Appends {
       else this.#host.appended(log);
       for (const subscription of log.subscriptions) subscription.wake();
     }
-    operation.ended?.(true);
     if (gone === undefined) operation.resolve?.(operation.results);
     else operation.reject?.(new BrokerError('not-found', `Log '${gone.name}' was deleted`));
-  }
-
-  #leave({ queue, slot }: Sender): void {
-    const { queues } = this.#core;
-    if (queue.deleted) queues.discardPicked(slot);
-    else queues.remove(queue, slot);
   }
 
   /** The batch's write failed. */
@@ -328,7 +305,6 @@ export class Appends {
       for (let s = first; s < end; s++) live.remove(log.index.position(s), log.index.length(s));
     }
     this.undo(operation);
-    operation.ended?.(false);
     operation.reject?.(error);
   }
 
@@ -353,12 +329,6 @@ function eventBytes({ body, origin, tags }: OutgoingMessage): number {
   return bytes;
 }
 
-/** The picked slot that holds a dead letter until its append is durable. */
-export interface Sender {
-  readonly queue: Queue;
-  readonly slot: number;
-}
-
 /** An append whose journal entry is pending. */
 export class AppendOperation implements PendingOperation {
   position = -1;
@@ -367,21 +337,17 @@ export class AppendOperation implements PendingOperation {
   readonly copies: Copies = { slots: [], queues: [], report: undefined };
   resolve: ((results: readonly AppendResult[]) => void) | undefined;
   reject: ((error: BrokerError) => void) | undefined;
-  /** Reports whether the write succeeded, even if a log has been deleted since. */
-  ended: ((written: boolean) => void) | undefined;
   /** Set when some of its events are for other partitions. */
   parted: PartedEvents | undefined;
   /** Packed events get no results. */
   packedCount = 0;
   readonly admitted: AdmittedBatch;
-  readonly from: Sender | undefined;
   readonly #appends: Appends;
 
-  constructor(appends: Appends, runs: Run[], admitted: AdmittedBatch, from: Sender | undefined) {
+  constructor(appends: Appends, runs: Run[], admitted: AdmittedBatch) {
     this.admitted = admitted;
     this.#appends = appends;
     this.runs = runs;
-    this.from = from;
   }
 
   get size(): number {
@@ -393,11 +359,6 @@ export class AppendOperation implements PendingOperation {
       this.resolve = resolve;
       this.reject = reject;
     });
-  }
-
-  /** The removal of a dead letter from its source queue, in the same entry. */
-  get acks(): PendingOperation['acks'] {
-    return this.from === undefined ? undefined : this.#appends.departure(this.from);
   }
 
   get slots(): readonly number[] {

@@ -74,6 +74,7 @@ export class QueueService {
   readonly #core: CoreContext;
   readonly channels: Channels;
   readonly admission: Admission;
+  readonly executor: Executor;
   readonly bodies: Bodies;
   readonly #enqueuer: Enqueuer;
   readonly dispatcher: Dispatcher;
@@ -103,12 +104,13 @@ export class QueueService {
     const admission = new Admission(core, channels);
     const executor = new Executor(core);
     const mover = new Mover(core, { admission, executor, channels, effects, bodies, underWay, lapsed });
-    const deadLetters = new DeadLetters(core, { channels, effects, bodies, mover, underWay });
+    const deadLetters = new DeadLetters(core, { admission, channels, effects, bodies, mover, underWay });
     this.pendingDeadLetters = underWay;
     this.deadLetters = deadLetters;
     this.channels = channels;
     this.bodies = bodies;
     this.admission = admission;
+    this.executor = executor;
     const dispatcher = new Dispatcher(core, { channels, bodies, effects, deadLetters });
     this.dispatcher = dispatcher;
     this.#enqueuer = new Enqueuer(core, { channels, deadLetters, admission, dispatcher, executor });

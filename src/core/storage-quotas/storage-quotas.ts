@@ -1,6 +1,6 @@
 import { isInternal, type ChannelName } from '../channel-name.js';
 import { BrokerError } from '../errors.js';
-import { refusesMoves, Tally, type StorageQuota } from './tally.js';
+import { Tally, type StorageQuota } from './tally.js';
 
 /** Number of channels whose quotas are cached. A full cache is cleared. */
 const CACHED_CHANNELS_MAX = 10_000;
@@ -70,15 +70,6 @@ export class StorageQuotas {
     return this.refusalAmong(
       targets.map(({ channel }) => channel),
       (channel) => this.reachedBy(channel),
-    );
-  }
-
-  /** Whether a dead letter must stay in its queue, because its copies would multiply what a quota counts. */
-  holdsBack(copies: readonly { readonly channel: ChannelName }[]): boolean {
-    if (copies.length < 2) return false;
-    const channels = copies.map(({ channel }) => channel);
-    return (
-      this.refusalAmong(channels, (channel) => this.reachedBy(channel).filter(refusesMoves)) !== undefined
     );
   }
 

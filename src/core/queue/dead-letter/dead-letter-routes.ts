@@ -4,7 +4,9 @@ import type { ChannelName } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
 import type { OutgoingMessage } from '../../message.js';
 import { encodeMessage, MessageView } from '../../message-codec.js';
-import { mayRefuse, refusesDeadLetter } from '../state/room.js';
+import type { Admission } from '../enqueue/admission.js';
+import { FORMS, type Form } from '../enqueue/forms.js';
+import { mayRefuse } from '../state/room.js';
 import type { Channels } from '../state/channels.js';
 import type { Queue } from '../state/grouped-queue.js';
 import type { Death, HeldDeadLetter } from './held-dead-letters.js';
@@ -24,6 +26,8 @@ import { isReporting } from '../reports/reporting.js';
 
 /** Most full queues that pass one dead letter on to their own dead-letter targets; the next one exceeds its limit. */
 const REFUSALS_MAX = 64;
+const AT_MOST_ONCE = FORMS['routed-dead-letter'];
+const AT_LEAST_ONCE = FORMS['held-dead-letter'];
 
 /** What became of a held dead letter. `unavailable`: no other message of its queue can be forwarded now either. */
 export type Forwarding = 'left' | 'waits' | 'unavailable';
@@ -67,6 +71,7 @@ interface PartedCopies {
 /** Moves dead letters to the targets of a route: queues, logs or both. */
 export class DeadLetterRoutes {
   readonly #core: CoreContext;
+  readonly #admission: Admission;
   readonly #channels: Channels;
   readonly #mover: Mover;
   readonly #underWay: PendingDeadLetters;
@@ -77,10 +82,17 @@ export class DeadLetterRoutes {
   /** `keep` leaves a picked dead letter that cannot be moved now in its queue. */
   constructor(
     core: CoreContext,
-    parts: { channels: Channels; mover: Mover; underWay: PendingDeadLetters; targets: RouteTargets },
+    parts: {
+      admission: Admission;
+      channels: Channels;
+      mover: Mover;
+      underWay: PendingDeadLetters;
+      targets: RouteTargets;
+    },
     keep: (from: DeadLetterPlace) => void,
   ) {
     this.#core = core;
+    this.#admission = parts.admission;
     this.#channels = parts.channels;
     this.#mover = parts.mover;
     this.#underWay = parts.underWay;
@@ -119,7 +131,7 @@ export class DeadLetterRoutes {
   /** A node of the previous release would drop a copy whose target is deleted. */
   #mustWait(copies: readonly DeadLetterCopy[]): boolean {
     const { outboxPort } = this.#channels;
-    if (this.#core.storageQuotas?.holdsBack(copies) === true) return true;
+    if (this.#admission.quotaRefusal(AT_MOST_ONCE, copies) !== undefined) return true;
     return copies.some(
       ({ channel }) => outboxPort?.isBeingDeleted(channel) === true && !outboxPort.routesAgain(),
     );
@@ -181,10 +193,13 @@ export class DeadLetterRoutes {
       return this.#waits(from, letter, 'its dead-letter exchange routes it to no queue');
     const { view } = routable;
     const copies = routed.filter(({ channel }) => letter.delivered?.has(channel) !== true);
-    if (this.#core.storageQuotas?.holdsBack(copies) === true)
+    if (this.#admission.quotaRefusal(AT_LEAST_ONCE, copies) !== undefined)
       return this.#waits(from, letter, 'a storage quota is used up');
     for (const copy of copies)
-      if (this.#channels.isBeingDeleted(copy.channel) || this.#refusing(copy, view) !== undefined)
+      if (
+        this.#channels.isBeingDeleted(copy.channel) ||
+        this.#refusing(copy, view, AT_LEAST_ONCE) !== undefined
+      )
         full.add(copy.channel);
     // Beside a spare copy, the others may only stand in for a target whose deletion can still fail.
     const isUndecided = copies.some(({ isSpare }) => isSpare);
@@ -229,11 +244,13 @@ export class DeadLetterRoutes {
   }
 
   /** The target of a copy, if it is full. A queue in another partition is checked there, on delivery. */
-  #refusing(copy: DeadLetterCopy, view: MessageView): Queue | undefined {
+  #refusing(copy: DeadLetterCopy, view: MessageView, form: Form): Queue | undefined {
     const { channel, toLog, isSpare } = copy;
     const target = toLog === true || isSpare === true ? undefined : this.#channels.find(channel);
     if (target === undefined || !mayRefuse(target)) return undefined;
-    return refusesDeadLetter(this.#core, target, copyOf(view, copy, true)) ? target : undefined;
+    return this.#admission.admitStored(form).hasRoom(target, copyOf(view, copy, true), undefined)
+      ? undefined
+      : target;
   }
 
   /** The copies that fit. A full queue drops its copy, or passes it on under `reject-dead-letter`. */
@@ -244,7 +261,7 @@ export class DeadLetterRoutes {
     budget = { refusals: REFUSALS_MAX },
   ): readonly DeadLetterCopy[] {
     return copies.flatMap((copy) => {
-      const target = this.#refusing(copy, view);
+      const target = this.#refusing(copy, view, AT_MOST_ONCE);
       if (target === undefined) return [{ ...copy, refusable: true }];
       const { overflow, deadLetter } = target.groupedQueue.settings;
       const report = (onward: readonly DeadLetterCopy[]): void => {

@@ -9,6 +9,7 @@ import { encodeMessage, MessageView } from '../../message-codec.js';
 import { setAsidePicked } from '../state/damaged-bodies.js';
 import { DamagedBytes } from '../../ports/journal.js';
 import { ByteWriter } from '../../../base/bytes.js';
+import type { Admission } from '../enqueue/admission.js';
 import type { Bodies } from '../state/bodies.js';
 import { countedDelayed, exceeds } from '../state/bounds.js';
 import type { Channels } from '../state/channels.js';
@@ -61,6 +62,7 @@ export class DeadLetters {
   constructor(
     core: CoreContext,
     parts: {
+      admission: Admission;
       channels: Channels;
       effects: Effects;
       bodies: Bodies;

@@ -1,4 +1,3 @@
-import { countDrops } from '../reports/drops.js';
 import { priorityAt } from '../state/priority-levels.js';
 import { ByteWriter } from '../../../base/bytes.js';
 import type { TakeOrder } from '../../browse-types.js';
@@ -9,7 +8,6 @@ import type { OutgoingMessage, Provenance } from '../../message.js';
 import { encodeMessage, MessageView, type EncodedMessage } from '../../message-codec.js';
 import { setAsidePicked } from '../state/damaged-bodies.js';
 import type { EnqueueRecord } from '../../records/records.js';
-import { RecordType, writeEnqueueRecord, writeSequences } from '../../records/records.js';
 import { DamagedBytes } from '../../ports/journal.js';
 import { TAKEN_SUFFIX } from '../../group-names.js';
 import type { Admission } from '../enqueue/admission.js';
@@ -18,8 +16,8 @@ import type { Destination } from '../enqueue/admitted-batch.js';
 import type { Execution, Executor } from '../enqueue/execution.js';
 import { leavingAtOnce, type Picked } from '../enqueue/picked-source.js';
 import type { ImmediateSource } from '../enqueue/plan.js';
-import { FORMS } from '../enqueue/forms.js';
-import { newEnqueueRecord, setExtras } from '../enqueue/enqueue-record.js';
+import { amended, FORMS } from '../enqueue/forms.js';
+import { newEnqueueRecord } from '../enqueue/enqueue-record.js';
 import type { Bodies } from '../state/bodies.js';
 import type { Channels } from '../state/channels.js';
 import { firstReceiveTime, totalDeliveries } from './earlier-deliveries.js';
@@ -47,13 +45,6 @@ export interface MoveOrder extends Pick<TakeOrder, 'replacement' | 'priority' | 
   readonly redrive?: boolean;
   /** For message events: why it is dead-lettered, or else who moves it. */
   readonly cause: DeadLetterReason | SettleReport | undefined;
-}
-
-/** A pending message and the queue that it will enter. */
-interface Landing {
-  readonly target: Queue;
-  readonly slot: number;
-  readonly isSpare?: boolean | undefined;
 }
 
 /** Moves messages between queues in one journal entry. Between durable queues the body is not copied. */
@@ -269,54 +260,36 @@ export class Mover {
     const execution = this.#executor.begin({ outcomes: [...arrivals], source, bytes });
     for (const { queue } of arrivals) this.#underWay.left(queue.groupedQueue);
     execution.onDurable = () => {
-      for (const { queue, slot } of arrivals) {
+      for (const { queue, slot, origin } of arrivals) {
         this.#underWay.landed(queue.groupedQueue);
-        if (isReporting(this.#core)) reportArrived(this.#core, queue, slot);
+        const isSilent = origin === 'spare' && queue.deleted;
+        if (isReporting(this.#core) && !isSilent) reportArrived(this.#core, queue, slot);
       }
     };
     return execution;
   }
 
-  #land(target: Queue, slot: number, isSpare = false): void {
-    const store = this.#core.queues;
-    this.#underWay.landed(target.groupedQueue);
-    const isSilent = isSpare && target.deleted;
-    if (isReporting(this.#core) && !isSilent) reportArrived(this.#core, target, slot);
-    if (target.deleted) {
-      if (!isSilent) countDrops(this.#core, target, 'deleted');
-      store.abandon(target, slot);
-    } else store.land(target, slot);
-  }
-
-  /** Adds the removal of a message to the open main entry. */
-  #writeRemove(queue: Queue, slot: number): void {
-    const { main } = this.#core.pipeline;
-    main.u8(RecordType.remove);
-    main.u32(queue.groupedQueue.base.id);
-    writeSequences(main, [this.#core.queues.table.sequence(slot)]);
-  }
-
   /** Sends copies of a message to `copies` and, in the same entry, removes the picked slot it came from, if any. */
-  resend(
-    view: MessageView,
-    copies: readonly DeadLetterCopy[],
-    from: { queue: Queue; slot: number } | undefined,
-  ): void {
-    const { queues, pipeline, clock } = this.#core;
-    const { outboxPort } = this.#channels;
-    const addresses = copies.map((copy) => outboxPort?.forDeadLetter(copy));
-    const targets = copies.map(
-      (copy, i) => addresses[i]?.outbox ?? this.#channels.forEnqueue(copy.channel, true),
+  resend(view: MessageView, copies: readonly DeadLetterCopy[], from: Picked | undefined): void {
+    // A route names only queues that exist. The channel to which a full queue passes a message on may be missing.
+    const admitted = this.#admission.admitStored(amended(FORMS['routed-dead-letter'], 'create-missing'));
+    const planned = copies.map((copy) => {
+      const address = this.#channels.outboxPort?.forDeadLetter(copy);
+      const queue = address?.outbox ?? admitted.queueFor(copy.channel);
+      return {
+        copy,
+        destination: { queue, address },
+        arrival: new PassedOn(queue, copy.isSpare ? 'spare' : 'route', NO_IDS),
+      };
+    });
+    const arrivals = planned.map(({ arrival }) => arrival);
+    const execution = this.#begin(
+      arrivals,
+      leavingAtOnce(this.#core, from),
+      view.payload.length * copies.length,
     );
-    pipeline.flushDeferred();
-    const { main } = pipeline;
-    main.begin(view.payload.length * Math.max(1, copies.length) + 256);
-    if (from?.queue.groupedQueue.settings.durable === true) this.#writeRemove(from.queue, from.slot);
-    const landings: Landing[] = [];
-    copies.forEach((copy, i) => {
-      const target = targets[i] as Queue;
+    for (const { copy, destination, arrival } of planned) {
       const message = copyOf(view, copy, from !== undefined && copy.toLog !== true);
-      const address = addresses[i];
       const handling = {
         priority: message.priority,
         reRoutedFrom: copy.reRoutedFrom ?? from?.queue.name ?? '',
@@ -324,50 +297,10 @@ export class Mover {
         provenance: copy.provenance,
         routing: copy.routing,
       };
-      const enqueued =
-        outboxPort === undefined || address === undefined
-          ? newEnqueueRecord(target, handling, clock.now())
-          : outboxPort.enter(address, handling, clock.now());
-      main.u8(RecordType.send);
-      writeEnqueueRecord(main, enqueued);
-      const lengthAt = main.offset;
-      main.u32(0);
-      const at = main.offset;
-      encodeMessage(main, message, target.groupedQueue.mintId, enqueued.sequence);
-      const length = main.offset - at;
-      main.patchU32(lengthAt, length);
-      const stored = { length, bodyBytes: message.body.length };
-      const slot = queues.allocateUnplaced(target, enqueued, at, stored);
-      setExtras(this.#core, slot, enqueued);
-      expectCopy(this.#core, slot, copy.provenance);
-      landings.push({ target, slot, isSpare: copy.isSpare });
-    });
-    if (from !== undefined) queues.remove(from.queue, from.slot);
-    if (main.offset === 0) {
-      main.abandon();
-      return;
+      execution.store(arrival, this.#recordFor(destination, handling, 'main'), message, undefined);
+      expectCopy(this.#core, arrival.slot, copy.provenance);
     }
-    this.#keep(landings);
-  }
-
-  /** Appends the main entry and retries until it is durable, since it has the only copy of the messages. */
-  #keep(landings: readonly Landing[]): void {
-    const { queues, pipeline } = this.#core;
-    for (const { target } of landings) this.#underWay.left(target.groupedQueue);
-    let base = -1;
-    pipeline.appendKept(pipeline.main, {
-      slots: landings.map(({ slot }) => slot),
-      placed: (position) => {
-        for (const { slot } of landings) {
-          if (base < 0) queues.place(slot, position);
-          else queues.shift(slot, position - base);
-        }
-        base = position;
-      },
-      commit: () => {
-        for (const { target, slot, isSpare } of landings) this.#land(target, slot, isSpare);
-      },
-    });
+    execution.finish(undefined, undefined);
   }
 }
 

@@ -10,7 +10,7 @@ import { addEarlierDeliveries } from '../dead-letter/earlier-deliveries.js';
 import { Acceptance } from './acceptance.js';
 import { setExtras } from './enqueue-record.js';
 import { EnqueueWriter } from './enqueue-writer.js';
-import { abandonArrival, landArrival } from './landing.js';
+import { abandonArrival, landArrival, ORIGINS } from './landing.js';
 import type { Picked } from './picked-source.js';
 import { applyTransfer, writeTransfer } from './transfer-record.js';
 import type { EventsAlong, ImmediateSource, Plan, SourceAlong } from './plan.js';
@@ -45,6 +45,8 @@ export class Execution implements PendingOperation {
   onDurable: (() => void) | undefined;
   /** Called when they are in their queues, before any is dispatched. */
   onEnqueued: ((outcomes: readonly SendOutcome[]) => void) | undefined;
+  /** Called when the write has failed, and has been undone. */
+  onLost: ((error: BrokerError) => void) | undefined;
   /** False while nothing needs a journal entry. */
   isWritten = false;
   /** False while a crash may lose all that the entry has. */
@@ -104,7 +106,7 @@ export class Execution implements PendingOperation {
   ): void {
     const { queue } = arrival;
     const writer = this.#writer;
-    if (queue.groupedQueue.settings.durable) {
+    if (queue.groupedQueue.settings.durable || ORIGINS[arrival.origin].staysInJournal) {
       this.#open(0);
       if (message.transient !== true) this.needsSync = true;
       arrival.original = original;
@@ -266,6 +268,7 @@ export class Execution implements PendingOperation {
     }
     for (const events of this.#events?.toReversed() ?? []) events.lose(error);
     this.acks?.lose();
+    this.onLost?.(error);
     this.#done?.reject(error);
   }
 }

@@ -2,15 +2,28 @@ import type { CoreContext } from '../../core-context.js';
 import { countDrops } from '../reports/drops.js';
 import type { Queue } from '../state/grouped-queue.js';
 
-/** Where a message comes from decides whether it counts as sent, and whether it is a drop if its queue is deleted before it arrives. */
-const ORIGINS = {
-  /** Its sender is told. */
-  sender: { isSent: true, isDropped: false },
+interface OriginRules {
+  /** Whether it counts in its queue's `sent`. */
+  readonly isSent: boolean;
+  /** Whether it counts as a drop if its queue is deleted before it arrives. */
+  readonly isDropped: boolean;
+  /** Whether its content is in the journal even if its queue is not durable, because no check of the memory has admitted it. */
+  readonly staysInJournal: boolean;
+}
+
+/** Where a message comes from. */
+export const ORIGINS = {
+  /** Its sender is told if the queue is deleted. */
+  sender: { isSent: true, isDropped: false, staysInJournal: false },
   /** A log's fan-out, or another partition's outbox. */
-  relay: { isSent: true, isDropped: true },
+  relay: { isSent: true, isDropped: true, staysInJournal: false },
   /** Another queue of this partition. */
-  move: { isSent: false, isDropped: true },
-} as const;
+  move: { isSent: false, isDropped: true, staysInJournal: false },
+  /** A dead letter's route. */
+  route: { isSent: false, isDropped: true, staysInJournal: true },
+  /** See `DeadLetterCopy.isSpare`. */
+  spare: { isSent: false, isDropped: false, staysInJournal: true },
+} as const satisfies Record<string, OriginRules>;
 
 export type Origin = keyof typeof ORIGINS;
 

@@ -2,7 +2,7 @@ import type { CoreContext } from '../../core-context.js';
 import type { EntryWriter } from '../../records/entry-writer.js';
 import { RecordType, writeSequences } from '../../records/records.js';
 import type { Queue } from '../state/grouped-queue.js';
-import type { ImmediateSource } from './plan.js';
+import type { ImmediateSource, SourceAlong } from './plan.js';
 
 /** A message that has been picked in order to move it. */
 export interface Picked {
@@ -16,8 +16,9 @@ function writeRemove(w: EntryWriter, { groupedQueue }: Queue, sequence: number):
   writeSequences(w, [sequence]);
 }
 
-/** The message leaves its queue as soon as the entry with its copies is appended. */
-export function leavingAtOnce({ queues }: CoreContext, from: Picked): ImmediateSource {
+/** The message leaves its queue as soon as the entry with its copies is appended. Undefined: the copies come from no queue. */
+export function leavingAtOnce({ queues }: CoreContext, from: Picked | undefined): ImmediateSource {
+  if (from === undefined) return NO_SOURCE;
   const { queue, slot } = from;
   return {
     takesEffect: 'at-once',
@@ -30,4 +31,30 @@ export function leavingAtOnce({ queues }: CoreContext, from: Picked): ImmediateS
   };
 }
 
+/** The message leaves its queue when the entry is durable. If the write fails, it is still picked. */
+export function leavingWhenDurable({ queues }: CoreContext, { queue, slot }: Picked): SourceAlong {
+  const sequence = queues.table.sequence(slot);
+  return {
+    takesEffect: 'when-durable',
+    durable: queue.groupedQueue.settings.durable,
+    isReportedLast: false,
+    write(w) {
+      if (!queue.deleted) writeRemove(w, queue, sequence);
+    },
+    begin: NOTHING,
+    commit: () => (queue.deleted ? queues.discardPicked(slot) : queues.remove(queue, slot)),
+    lose: NOTHING,
+  };
+}
+
 const NOTHING = (): void => undefined;
+
+const NO_SOURCE: ImmediateSource = {
+  takesEffect: 'at-once',
+  durable: false,
+  size: 0,
+  write: NOTHING,
+  apply: NOTHING,
+  shift: NOTHING,
+  commit: NOTHING,
+};
