@@ -4,14 +4,12 @@ import { BrokerError } from '../errors.js';
 import type { LogService } from '../log/log-service.js';
 import type { OutgoingMessage } from '../message.js';
 import { MessageView, type EncodedMessage } from '../message-codec.js';
-import type { PendingOperation } from '../records/pipeline.js';
 import type { EnqueueRecord } from '../records/records.js';
-import type { EventsAlong } from '../queue/enqueue/plan.js';
-import { newEnqueueRecord, setExtras } from '../queue/enqueue/enqueue-record.js';
-import type { EnqueueWriter } from '../queue/enqueue/enqueue-writer.js';
+import { NO_IDS, PassedOn } from '../queue/enqueue/acceptance.js';
+import { newEnqueueRecord } from '../queue/enqueue/enqueue-record.js';
+import type { Execution } from '../queue/enqueue/execution.js';
 import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.js';
 import { FORMS } from '../queue/enqueue/forms.js';
-import { addEarlierDeliveries } from '../queue/dead-letter/earlier-deliveries.js';
 import type { Queue } from '../queue/state/grouped-queue.js';
 import { copyOf } from '../queue/dead-letter/mover.js';
 import type { Address, Handling } from '../queue/enqueue/outbox-port.js';
@@ -29,7 +27,6 @@ export interface IntakeParts {
   readonly queues: QueueService;
   readonly logs: LogService;
   readonly addresses: Addresses;
-  readonly writer: EnqueueWriter;
 }
 
 /** An outbox message whose next destination is known. */
@@ -44,57 +41,35 @@ export interface Incoming {
   readonly instead?: readonly DeadLetterCopy[];
 }
 
-/** What one outbox message added to the entry. */
-type Written = Pick<EventsAlong, 'slots' | 'place' | 'commit' | 'lose'>;
-
 /** The journal entry that stores a batch of outbox messages, in order, in queues, logs and other outboxes. */
 export class IntakeEntry {
   readonly #parts: IntakeParts;
   readonly #admitted: AdmittedBatch;
-  readonly #written: Written[] = [];
-  /** The slot that first stored each content in this entry, so that copies can share it. */
-  readonly #stored = new Map<Uint8Array, number>();
+  readonly #execution: Execution;
+  readonly #reports: (() => void)[] = [];
+  /** The message that first stored each content in this entry, so that copies can share it. */
+  readonly #originals = new Map<Uint8Array, PassedOn>();
 
-  constructor(parts: IntakeParts, admitted: AdmittedBatch) {
-    this.#admitted = admitted;
+  constructor(parts: IntakeParts, admitted: AdmittedBatch, execution: Execution) {
     this.#parts = parts;
+    this.#admitted = admitted;
+    this.#execution = execution;
   }
 
-  /** Adds the messages to the open main entry and appends it. If one is refused, undoes all and throws. */
-  append(outboxMessages: readonly Incoming[], ended: (error?: BrokerError) => void): void {
-    const { pipeline } = this.#parts.core;
-    let position: number;
+  /** Resolves when the messages are durable. If one is refused, undoes all and throws. */
+  append(outboxMessages: readonly Incoming[]): Promise<unknown> {
+    const execution = this.#execution;
+    execution.onDurable = () => {
+      for (const report of this.#reports) report();
+    };
     try {
       for (const outboxMessage of outboxMessages) this.#take(outboxMessage);
-      position = pipeline.append(pipeline.main, true, this.#operation(ended));
+      execution.finish(undefined, undefined);
     } catch (caught) {
-      if (pipeline.main.open) pipeline.main.abandon();
-      // Give them a dummy position, so that releasing them leaves the byte counts balanced.
-      for (const written of this.#written) written.place(0);
-      this.#lose(BrokerError.from(caught));
+      execution.undo(BrokerError.from(caught));
       throw caught;
     }
-    for (const written of this.#written) written.place(position);
-  }
-
-  #operation(ended: (error?: BrokerError) => void): PendingOperation {
-    return {
-      position: -1,
-      size: this.#written.length,
-      slots: this.#written.flatMap(({ slots }) => slots),
-      commit: () => {
-        for (const written of this.#written) written.commit();
-        ended();
-      },
-      lose: (error) => {
-        this.#lose(error);
-        ended(error);
-      },
-    };
-  }
-
-  #lose(error: BrokerError): void {
-    for (const written of this.#written.reverse()) written.lose(error);
+    return execution.wait();
   }
 
   #take({ envelope, at, content, onward, instead: rerouted }: Incoming): void {
@@ -157,9 +132,7 @@ export class IntakeEntry {
   }
 
   #appendEvent(event: OutgoingMessage): void {
-    const along = this.#parts.logs.along([event], this.#admitted);
-    along.write();
-    this.#written.push(along);
+    this.#execution.addEvents(this.#parts.logs.along([event], this.#admitted));
   }
 
   #enqueue(
@@ -169,16 +142,13 @@ export class IntakeEntry {
   ): void {
     const enqueued = newEnqueueRecord(queue, handling, at);
     const { core } = this.#parts;
-    const { queues, pipeline } = core;
-    const slot = this.#store(queue, enqueued, message, () => {
+    const { dedupId } = enqueued;
+    const arrival = this.#store(queue, enqueued, message, dedupId === '' ? NO_IDS : { id: view.id, dedupId });
+    this.#execution.addDeliveries(arrival, handling.deliveries ?? 0, false);
+    this.#reports.push(() => {
       const enqueue = isReporting(core) ? reportReceived(core, queue.name, view, handling) : undefined;
-      if (enqueue !== undefined) reportEnqueued(core, enqueue, queue, slot);
+      if (enqueue !== undefined) reportEnqueued(core, enqueue, queue, arrival.slot);
     });
-    addEarlierDeliveries(queues.table, pipeline.main, { queue, slot, count: handling.deliveries ?? 0 });
-    if (enqueued.dedupId === '') return;
-    const { sequence, expiresAt, delayedTo } = enqueued;
-    const known = { at, id: view.id, channel: queue.name, sequence, enqueuedAt: at, expiresAt, delayedTo };
-    queues.dedupIds.remember(queue.groupedQueue, enqueued.dedupId, known);
   }
 
   /** Dead letters go into this entry, because a separate one would be duplicated when a batch is resent. */
@@ -206,37 +176,16 @@ export class IntakeEntry {
     queue: Queue,
     enqueued: EnqueueRecord,
     message: OutgoingMessage | EncodedMessage,
-    report?: () => void,
-  ): number {
-    const { core, queues, writer } = this.#parts;
-    const store = core.queues;
+    ids = NO_IDS,
+  ): PassedOn {
     // A message with a dedup id needs its own content, because replay reads the message id from it.
-    const content = 'encoded' in message && enqueued.dedupId === '' ? message.encoded : undefined;
-    const original = content === undefined ? undefined : this.#stored.get(content);
-    let slot: number;
-    if (!queue.groupedQueue.settings.durable) slot = writer.keep(queue, enqueued, message);
-    else if (original !== undefined) slot = writer.refer(queue, enqueued, original);
-    else {
-      slot = writer.store(queue, enqueued, message);
-      if (content !== undefined) this.#stored.set(content, slot);
-    }
-    setExtras(core, slot, enqueued);
-    this.#written.push({
-      slots: [slot],
-      place: (position) => {
-        store.place(slot, position);
-        if (original !== undefined && queue.groupedQueue.settings.durable)
-          store.live.share(store.table.position(slot));
-      },
-      commit: () => {
-        report?.();
-        queues.land([slot], [queue]);
-      },
-      lose: () => {
-        store.dedupIds.forget(queue.groupedQueue, enqueued.dedupId, enqueued.sequence);
-        queues.abandon([slot], [queue]);
-      },
-    });
-    return slot;
+    const mayShare = queue.groupedQueue.settings.durable && enqueued.dedupId === '';
+    const content = mayShare && 'encoded' in message ? message.encoded : undefined;
+    const original = content && this.#originals.get(content);
+    const arrival = new PassedOn(queue, 'relay', ids);
+    this.#execution.store(arrival, enqueued, message, original);
+    this.#execution.outcomes.push(arrival);
+    if (content !== undefined && original === undefined) this.#originals.set(content, arrival);
+    return arrival;
   }
 }

@@ -5,7 +5,8 @@ import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.js';
 import { FORMS } from '../queue/enqueue/forms.js';
 import { reportNotEnqueued } from '../queue/reports/enqueues.js';
 import { isReporting } from '../queue/reports/reporting.js';
-import { RecordType } from '../records/records.js';
+import { writePosition } from '../log/positions.js';
+import type { SourceAlong } from '../queue/enqueue/plan.js';
 import { CONTROLLER, type PeerPartitions } from '../ports/peer-partitions.js';
 import { notLeader } from '../ports/leadership.js';
 import { requireRoom, type Candidate } from './full-queues.js';
@@ -68,11 +69,13 @@ export class Intake {
     const incoming = opened.flatMap((outboxMessage) => this.#placed(outboxMessage, admitted) ?? []);
     if (incoming.some(({ envelope }) => envelope.sender === 'waits'))
       requireRoom(admitted, this.#candidates(incoming));
-    await this.#write(incoming, admitted, {
-      source: String(source),
-      before: highWaterMark,
-      after: last.number,
+    const contents = [...new Set(incoming.map(({ content }) => content))];
+    const execution = this.#parts.queues.executor.begin({
+      outcomes: [],
+      source: this.#markRising(String(source), highWaterMark, last.number),
+      bytes: contents.reduce((sum, { length }) => sum + length, incoming.length * OUTBOX_MESSAGE_BYTES),
     });
+    await new IntakeEntry(this.#parts, admitted, execution).append(incoming);
   }
 
   /** Throws `queue-deleted` if the queue of a message whose sender still waits is gone. See `Senders`. */
@@ -148,34 +151,20 @@ export class Intake {
     return incarnation === undefined || incarnation === place.incarnation ? place.partition : undefined;
   }
 
-  #write(
-    outboxMessages: readonly Incoming[],
-    admitted: AdmittedBatch,
-    highWaterMark: { source: string; before: number; after: number },
-  ): Promise<void> {
-    const { core, logs } = this.#parts;
-    const highWaterMarks = logs.byName.get(HIGH_WATER_MARKS) ?? logs.openInternal(HIGH_WATER_MARKS);
-    const { main } = core.pipeline;
-    const contents = [...new Set(outboxMessages.map(({ content }) => content))];
-    main.begin(
-      contents.reduce((sum, { length }) => sum + length, (outboxMessages.length + 1) * OUTBOX_MESSAGE_BYTES),
-    );
-    main.u8(RecordType.cursor);
-    main.u32(highWaterMarks.id);
-    main.text(highWaterMark.source);
-    main.u64(highWaterMark.after);
-    return new Promise((resolve, reject) => {
-      new IntakeEntry(this.#parts, admitted).append(outboxMessages, (error) => {
-        if (error === undefined) {
-          resolve();
-          return;
-        }
-        highWaterMarks.cursors.set(highWaterMark.source, highWaterMark.before);
-        reject(error);
-      });
+  /** The source's high-water mark rises in the entry that stores its messages. */
+  #markRising(source: string, before: number, after: number): SourceAlong {
+    const { logs } = this.#parts;
+    const marks = logs.byName.get(HIGH_WATER_MARKS) ?? logs.openInternal(HIGH_WATER_MARKS);
+    return {
+      takesEffect: 'when-durable',
+      durable: true,
+      isReportedLast: false,
+      write: (w) => writePosition(w, marks, source, after),
       // Set before the commit, because a checkpoint taken meanwhile counts the messages as enqueued.
-      highWaterMarks.cursors.set(highWaterMark.source, highWaterMark.after);
-    });
+      begin: () => void marks.cursors.set(source, after),
+      commit: NOTHING,
+      lose: () => void marks.cursors.set(source, before),
+    };
   }
 }
 

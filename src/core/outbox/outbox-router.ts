@@ -7,7 +7,6 @@ import type { LogService } from '../log/log-service.js';
 import type { AppendOptions, AppendResult } from '../log-types.js';
 import type { OutgoingMessage } from '../message.js';
 import type { PeerPartitions } from '../ports/peer-partitions.js';
-import { EnqueueWriter } from '../queue/enqueue/enqueue-writer.js';
 import type { Form } from '../queue/enqueue/forms.js';
 import type { SendDetails } from '../queue/enqueue/send-form.js';
 import type { QueueService } from '../queue/queue-service.js';
@@ -44,13 +43,12 @@ export class OutboxRouter {
     if (peerPartitions.hasLostData === true) core.queues.directory.passOverForgotten();
     const outboxes = new Outboxes(core, peerPartitions, queues.channels);
     const addresses = new Addresses(core, { peerPartitions, outboxes, logs });
-    const writer = new EnqueueWriter(core);
     this.#core = core;
     this.#queues = queues;
     this.#logs = logs;
     this.#outboxes = outboxes;
     this.#addresses = addresses;
-    this.#intake = new Intake({ core, queues, logs, addresses, writer }, peerPartitions, outboxes);
+    this.#intake = new Intake({ core, queues, logs, addresses }, peerPartitions, outboxes);
     queues.channels.outboxPort = addresses;
   }
 

@@ -11,7 +11,7 @@ import type { EnqueueRecord } from '../../records/records.js';
 import { DamagedBytes } from '../../ports/journal.js';
 import { TAKEN_SUFFIX } from '../../group-names.js';
 import type { Admission } from '../enqueue/admission.js';
-import { PassedOn } from '../enqueue/acceptance.js';
+import { NO_IDS, PassedOn } from '../enqueue/acceptance.js';
 import type { Destination } from '../enqueue/admitted-batch.js';
 import type { Execution, Executor } from '../enqueue/execution.js';
 import { leavingAtOnce, type Picked } from '../enqueue/picked-source.js';
@@ -303,8 +303,6 @@ export class Mover {
     execution.finish(undefined, undefined);
   }
 }
-
-const NO_IDS = {};
 
 function isDurable({ groupedQueue }: Queue): boolean {
   return groupedQueue.settings.durable;

@@ -53,6 +53,9 @@ export class Acceptance implements SendResult {
   }
 }
 
+/** For a message whose id nobody reads, and that has no dedup id. */
+export const NO_IDS: Pick<OutgoingMessage, 'id' | 'dedupId'> = {};
+
 /** A message that the broker passes on, for which no sender waits. */
 export class PassedOn extends Acceptance {
   readonly #origin: Origin;

@@ -89,7 +89,7 @@ export class Execution implements PendingOperation {
     this.#core.pipeline.main.begin(this.#plan.bytes + moreBytes + (this.size + 1) * RECORD_BYTES);
   }
 
-  /** Add events before messages: if they are rejected, this throws, and there is nothing else to undo. */
+  /** Throws if the events are rejected. Call `undo` then, unless they came first. */
   addEvents(events: EventsAlong): void {
     this.#open(events.bytes);
     this.needsSync = true;
@@ -254,6 +254,15 @@ export class Execution implements PendingOperation {
   refuse(error: BrokerError): void {
     for (const outcome of this.outcomes) if (outcome instanceof Acceptance) outcome.early?.end();
     this.#done?.reject(error);
+  }
+
+  /** In place of `finish`, or after it has thrown. */
+  undo(error: BrokerError): void {
+    const { main } = this.#core.pipeline;
+    if (main.open) main.abandon();
+    // With a dummy position, releasing the messages leaves the byte counts balanced.
+    this.place(0);
+    this.lose(error);
   }
 
   /** The write has failed. The messages are discarded, and the source keeps its own. */
