@@ -63,6 +63,7 @@ export class IntakeEntry {
       for (const report of this.#reports) report();
     };
     try {
+      execution.addSource();
       for (const outboxMessage of outboxMessages) this.#take(outboxMessage);
       execution.finish(undefined, undefined);
     } catch (caught) {

@@ -57,6 +57,7 @@ export class Execution implements PendingOperation {
   #events: EventsAlong[] | undefined;
   #done: Deferred<readonly SendOutcome[]> | undefined;
   #answered = false;
+  #hasSource = false;
 
   constructor(core: CoreContext, writer: EnqueueWriter, plan: Plan) {
     this.#core = core;
@@ -95,6 +96,16 @@ export class Execution implements PendingOperation {
     this.needsSync = true;
     events.write();
     (this.#events ??= []).push(events);
+  }
+
+  /** Writes the removal of the source. `finish` does that, unless the caller wants it earlier in the entry. */
+  addSource(): void {
+    const { source } = this.#plan;
+    if (source?.durable !== true || this.#hasSource) return;
+    this.#open(0);
+    this.#hasSource = true;
+    this.needsSync = true;
+    source.write(this.#core.pipeline.main);
   }
 
   /** Stores one of the plan's outcomes. With `original`, it shares the content of that earlier message, whose queue is as durable as its own. */
@@ -168,11 +179,7 @@ export class Execution implements PendingOperation {
   finish(call: CallNumber | undefined, result: unknown): void {
     const { pipeline, calls } = this.#core;
     const { source } = this.#plan;
-    if (source?.durable === true) {
-      this.#open(0);
-      this.needsSync = true;
-      source.write(pipeline.main);
-    }
+    this.addSource();
     if (source?.takesEffect === 'at-once') {
       if (this.isWritten) calls.record(pipeline.main, call, result);
       source.apply(this.isWritten ? this.#appendKept(source) : -1);
