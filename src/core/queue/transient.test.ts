@@ -33,3 +33,34 @@ it('a transient message does not wait for the disk, and is lost in a power failu
   await send('behind it', false);
   expect(await afterPowerLoss()).toEqual(['lasting', 'transient', 'behind it']);
 });
+
+it('a send to a queue in memory does not overtake an earlier one that waits for the disk', async () => {
+  const journal = createMemoryJournal();
+  const broker = await openBroker({ journal, clock: new ManualClock(), log: silentLog });
+  const inMemory = 'in-memory' as ChannelName;
+  await broker.change([
+    { do: 'create-queue', channel, settings: {} },
+    { do: 'create-queue', channel: inMemory, settings: { durable: false } },
+  ]);
+  const ids: string[] = [];
+  broker.consume({
+    channel: inMemory,
+    dispatchMode: { kind: 'auto' },
+    credit: 9,
+    onDeliveries: (deliveries) => void ids.push(...deliveries.map(({ message }) => message.id)),
+    onCancel: () => undefined,
+  });
+  const send = (id: string, ...channels: ChannelName[]): Promise<unknown> =>
+    broker.send(channels.map((to) => ({ channel: to, id, body: Buffer.from(id) })));
+
+  await Promise.all([send('1', inMemory, channel), send('2', inMemory), send('3', inMemory)]);
+  expect(ids).toEqual(['1', '2', '3']);
+  // With nothing on its way, a send waits for no other queue's write.
+  journal.faults.holdCommits = true;
+  void send('durable', channel);
+  await send('4', inMemory);
+  expect(ids.at(-1)).toBe('4');
+  journal.faults.holdCommits = false;
+  journal.commit();
+  await broker.close();
+});

@@ -65,7 +65,7 @@ export class Enqueuer {
     const appended = this.#admitEvents(options, form);
     const outcomes = new Array<SendOutcome>(messages.length);
     this.#channels.outboxPort?.sortMessages(messages, outcomes, form);
-    const duplicates = this.#decide(messages, admitted, outcomes, {
+    const followsPending = this.#decide(messages, admitted, outcomes, {
       now,
       mayDrop: options.transfer?.mayDrop,
     });
@@ -94,8 +94,8 @@ export class Enqueuer {
     else execution.finish(options.call, outcomes);
     const done = execution.wait();
     if (!execution.isWritten) {
-      // Duplicates are answered once their original is durable. Non-durable messages need no write.
-      if (!duplicates && !this.#awaitsDeletion(outcomes)) execution.commit();
+      // Non-durable messages need no write.
+      if (!followsPending && !this.#awaitsDeletion(outcomes)) execution.commit();
       else if (this.#core.pipeline.writesAgain) this.#core.pipeline.whenDurable(execution);
       else this.#core.pipeline.afterPending(execution);
     }
@@ -208,7 +208,10 @@ export class Enqueuer {
     }
   }
 
-  /** Marks each message as accepted, rejected or a duplicate. Returns whether there are duplicates. */
+  /**
+   * Marks each message as accepted, rejected or a duplicate. Returns whether the batch must follow the pending entries even if it writes
+   * nothing: a duplicate is answered once its original is durable, and no message may overtake those that are on their way to its queue.
+   */
   #decide(
     messages: readonly OutgoingMessage[],
     admitted: AdmittedBatch,
@@ -217,7 +220,7 @@ export class Enqueuer {
   ): boolean {
     const { form } = admitted;
     const refusesAsIfFull = form.largeHolder === 'transient-only';
-    let duplicates = false;
+    let followsPending = false;
     let last: Queue | undefined;
     let lastName: string | undefined;
     let keptBytes = 0;
@@ -235,6 +238,7 @@ export class Enqueuer {
         if (message.channel !== lastName || last === undefined || last.deleted) {
           last = admitted.queueFor(message.channel);
           lastName = message.channel;
+          if (last.arriving > 0) followsPending = true;
         }
         memoryRefusal = admitted.memoryRefusal(last.groupedQueue, keptBytes);
         if (memoryRefusal !== undefined && refusesAsIfFull) this.#deadLetters.refuse(last, message);
@@ -246,7 +250,7 @@ export class Enqueuer {
           throw queueIsFull(last.name);
         }
         const known = this.#core.queues.dedupIds.recall(last.groupedQueue, message.dedupId, now);
-        if (known !== undefined) duplicates = true;
+        if (known !== undefined) followsPending = true;
         outcomes[i] = known === undefined ? new Acceptance(last, message) : duplicateOf(known);
       } catch (caught) {
         // The whole send fails, so that no topic confirms a message that one of its queues lacks.
@@ -265,7 +269,7 @@ export class Enqueuer {
         outcomes[i] = { ok: false, error: refused };
       }
     }
-    return duplicates;
+    return followsPending;
   }
 
   /** Stores the accepted messages. The execution's outcomes are theirs. */
