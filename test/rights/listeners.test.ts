@@ -54,7 +54,7 @@ beforeAll(async () => {
   const creations = [...denials('denied', OWN_NETWORK, 'q'), ...denials('elsewhere', OTHER_NETWORK, 'q')];
   const { results } = await root.call('CreateAcls', 3, { creations });
   expect(results.filter(({ errorCode }) => errorCode !== 0)).toEqual([]);
-  root.close();
+  await root.close();
 });
 afterAll(() => server.stop(0));
 

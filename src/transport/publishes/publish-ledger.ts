@@ -95,7 +95,7 @@ export class PublishLedger {
   }
 
   /** Records a publish, and then runs `take`, which gives it an outcome or passes it on. Whatever `take` throws or rejects with refuses it. */
-  receive<Result extends Promise<void> | undefined | void>(
+  receive<Result>(
     expectsAnswer: boolean,
     refusalOf: (caught: unknown) => Refusal,
     take: (recorded: RecordedPublish) => Result,

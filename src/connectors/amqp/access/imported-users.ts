@@ -23,7 +23,7 @@ interface Parts {
 
 /** Whether an imported user has logged in to a broker with users of its own. RabbitMQ's permissions then replace the access rules. */
 export function isImported({ principal }: Pick<Identity, 'principal'>): boolean {
-  return principal?.endsWith(MARK) === true;
+  return principal.endsWith(MARK);
 }
 
 /** The users that came from RabbitMQ's definitions or through its management API. See ADR-0080. */

@@ -5,7 +5,7 @@ import { unansweredRefusalOf } from '../errors.js';
 /** Publishes that followed each other without anybody waiting in between. */
 export interface PublishGroup {
   open: number;
-  done: Deferred<void> | undefined;
+  done: Deferred<undefined> | undefined;
 }
 
 /** Lets a channel's later commands, and its close, wait for its publishes. What the outcomes mean for acknowledgements is in `PublishLedger`. */
@@ -29,7 +29,7 @@ export class PendingPublishes {
     this.count--;
     for (let first = this.#groups[0]; first?.open === 0; first = this.#groups[0]) {
       this.#groups.shift();
-      first.done?.resolve();
+      first.done?.resolve(undefined);
     }
   }
 
@@ -53,7 +53,7 @@ export class PendingPublishes {
   /** Resolves when every publish so far has its outcome. Undefined if there is nothing to wait for. */
   done(): Promise<void> | undefined {
     const last = this.#groups.at(-1);
-    return last && (last.done ??= deferred<void>()).promise;
+    return last && (last.done ??= deferred<undefined>()).promise;
   }
 
   #within<T>(group: PublishGroup | undefined, work: () => T): T {

@@ -161,7 +161,10 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
       return;
     }
     ledger.checkRemoval(how, token.publishesBefore, (mustKeep) => {
-      if (!mustKeep) return remove();
+      if (!mustKeep) {
+        remove();
+        return;
+      }
       this.#settlements.add(token, requeue('recalled'));
       this.#settlements.flushSoon();
     });

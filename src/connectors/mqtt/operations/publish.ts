@@ -44,7 +44,10 @@ function passOn(peer: Peer, packet: Publish, recorded: RecordedPublish): void {
   const message = messageOf(peer, packet);
   shared.traffic.publishesReceived++;
   shared.traffic.payloadBytesReceived += message.payload.length;
-  if (qos === 2 && isRepeat(peer, packetId)) return recorded.accept('repeat');
+  if (qos === 2 && isRepeat(peer, packetId)) {
+    recorded.accept('repeat');
+    return;
+  }
   const state =
     qos === 2 && session.isDurable ? putState(session.stateKey('received', packetId), PRESENT) : undefined;
   const mustFollow = !replies.isEmpty;

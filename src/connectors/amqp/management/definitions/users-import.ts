@@ -102,7 +102,7 @@ export class UsersImport {
     if (context.importedUsers.standing === 'secured') return 'secured';
     if (via === 'migration' || before === 'migrated') return 'migrated';
     // A script that uploads to a container as `guest` must not lock itself out.
-    const isOwnUpload = identity.user === name && !isLoopbackHost(identity.origin?.address ?? '');
+    const isOwnUpload = identity.user === name && !isLoopbackHost(identity.origin.address);
     return isOwnUpload ? undefined : 'open';
   }
 
