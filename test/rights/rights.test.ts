@@ -6,6 +6,10 @@ import { ADMIN_API } from './samples/admin-api.js';
 import { Scene } from './scene.js';
 import { startSharedBroker, type SharedBroker } from './teams.js';
 import { Trial } from './trial.js';
+import { SCALE } from '../support/harness/switches.js';
+
+/** Below the scale 1, only some samples are tried from a denied host. */
+const DENIED_STEP = SCALE < 1 ? 4 : 1;
 
 for (const protocol of PROTOCOLS) {
   describe(protocol.name, () => {
@@ -44,7 +48,8 @@ for (const protocol of PROTOCOLS) {
       });
     }
 
-    for (const sample of protocol.samples.filter((one) => Trial.canBeDenied(one))) {
+    const deniable = protocol.samples.filter((one) => Trial.canBeDenied(one));
+    for (const sample of deniable.filter((_, i) => i % DENIED_STEP === 0)) {
       it(`${sample.request.operation} with ${sample.needs} is refused at a denied host`, async () => {
         const problems = await new Trial(broker, protocol, sample).runWithDeniedHosts();
         if (problems.length > 0) expect.fail(problems.join('\n'));

@@ -43,24 +43,29 @@ async function access(identity: Identity, rules?: ConstructorParameters<typeof A
   });
 }
 
+const ORIGIN = { protocol: 'amqp', address: '127.0.0.1' };
+const identityOf = (user: string) => ({ user, principal: user, tags: [], origin: ORIGIN });
 const plain = (user: string, password: string) => ({ mechanism: 'PLAIN', user, password }) as const;
 
 describe('a login', () => {
   it("yields the token's subject when tokens are required", async () => {
     const one = await access(tokens);
     expect(one.enforced).toBe(true);
-    expect(await one.login(plain('whoever', 'token of ann'))).toMatchObject({ user: 'ann', tags: [] });
-    expect(await one.login(plain('ann', 'guess'))).toBeUndefined();
-    expect(await one.login({ mechanism: 'EXTERNAL', user: 'cert' })).toEqual({ user: 'cert', tags: [] });
-    expect(await one.refresh({ user: 'ann', tags: [] }, 'token of ann')).toBe(true);
-    expect(await one.refresh({ user: 'ann', tags: [] }, 'token of bob')).toBe(false);
-    expect(one.mayOpen({ user: 'ann', tags: [] }, 'any')).toBe(true);
+    expect(await one.login(plain('whoever', 'token of ann'), ORIGIN)).toEqual(identityOf('ann'));
+    expect(await one.login(plain('ann', 'guess'), ORIGIN)).toBeUndefined();
+    expect(await one.login({ mechanism: 'EXTERNAL', user: 'cert' }, ORIGIN)).toEqual(identityOf('cert'));
+    expect(await one.refresh(identityOf('ann'), 'token of ann')).toBe(true);
+    expect(await one.refresh(identityOf('ann'), 'token of bob')).toBe(false);
+    expect(one.mayOpen(identityOf('ann'), 'any')).toBe(true);
   });
 
   it('accepts any user when no authentication is configured', async () => {
     const one = await access(NO_IDENTITY);
-    expect(await one.login(plain('guest', 'x'))).toEqual({ user: 'guest', tags: ['administrator'] });
-    expect(one.allows({ user: 'guest', tags: [] }, '/', 'configure', 'q')).toBe(true);
+    expect(await one.login(plain('guest', 'x'), ORIGIN)).toEqual({
+      ...identityOf('guest'),
+      tags: ['administrator'],
+    });
+    expect(one.allows(identityOf('guest'), '/', 'configure', 'q')).toBe(true);
   });
 });
 
@@ -71,13 +76,13 @@ describe('permissions', () => {
       { clientId: 'ann', channel: 'amqp\\.default\\..*', kinds, accesses: ['read'] },
       { clientId: 'ann', channel: 'amqp\\.shop\\.orders', kinds, accesses: ['write'] },
     ]);
-    const ann = { user: 'ann', tags: [] };
+    const ann = identityOf('ann');
     expect(one.asksAlways).toBe(true);
     expect(one.allows(ann, '/', 'read', 'q')).toBe(true);
     expect(one.allows(ann, '/', 'write', 'q')).toBe(false);
     expect(one.allows(ann, 'shop', 'write', 'orders')).toBe(true);
     expect(one.allows(ann, 'shop', 'configure', 'other')).toBe(false);
-    expect(one.allows({ user: 'bob', tags: [] }, '/', 'read', 'q')).toBe(false);
+    expect(one.allows(identityOf('bob'), '/', 'read', 'q')).toBe(false);
   });
 });
 
