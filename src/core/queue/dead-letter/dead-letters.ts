@@ -117,10 +117,9 @@ export class DeadLetters {
   /** Like `pastLife`, for the queue's retention period. */
   pastRetention(groupedQueue: GroupedQueue, slot: number, now: number): boolean {
     const { retentionMs } = groupedQueue.settings;
-    return (
-      retentionMs > 0 &&
-      this.#core.queues.table.enqueuedAt(slot) + retentionMs <= this.#expiryTimeOf(groupedQueue, slot, now)
-    );
+    if (retentionMs <= 0) return false;
+    const endsAt = this.#core.queues.table.enqueuedAt(slot) + retentionMs;
+    return endsAt <= now && endsAt <= this.#expiryTimeOf(groupedQueue, slot, now);
   }
 
   #expiryTimeOf(groupedQueue: GroupedQueue, slot: number, now: number): number {
@@ -236,18 +235,22 @@ export class DeadLetters {
 
   #sendBy(route: string, queue: Queue, slot: number, reason: DeadLetterReason): Promise<void> | undefined {
     this.#core.queues.pick(queue, slot);
-    const before = this.#reads.get(queue);
+    // Groups that have only a key keep their queue's order.
+    const line = queue.key === undefined ? queue : queue.groupedQueue.base;
+    const before = this.#reads.get(line);
     const body = before === undefined ? this.#bodies.peek(slot) : undefined;
     if (body !== undefined) return this.#routes.send({ queue, slot }, { route, reason, body });
     const readBody = (): Promise<Uint8Array> => this.#bodies.read(slot);
     // Reads from the cache resolve at once, so a long chain of them would not end the turn.
     const next = (): Promise<Uint8Array> =>
-      queue.picked > UNSLICED_READS && this.#slice.isSpent() ? this.#slice.next().then(readBody) : readBody();
+      queue.groupedQueue.picked > UNSLICED_READS && this.#slice.isSpent()
+        ? this.#slice.next().then(readBody)
+        : readBody();
     const reading = before?.then(next, next) ?? next();
     const forget = (): void => {
-      if (this.#reads.get(queue) === reading) this.#reads.delete(queue);
+      if (this.#reads.get(line) === reading) this.#reads.delete(line);
     };
-    this.#reads.set(queue, reading);
+    this.#reads.set(line, reading);
     reading.then(forget, forget);
     return reading.then(
       (read) => this.#routes.send({ queue, slot }, { route, reason, body: read }),

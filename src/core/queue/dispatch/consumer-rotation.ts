@@ -145,10 +145,12 @@ export class Rotation {
     return undefined;
   }
 
-  /** The consumers that have credit, and some that have just used it up. */
-  *[Symbol.iterator](): Generator<ConsumerState> {
+  /** The first consumer in the lines that passes the test. They have those with credit, and some that have just used it up. */
+  find(test: (consumer: ConsumerState) => boolean): ConsumerState | undefined {
     for (const { consumers } of this.#lines)
-      for (let link = consumers.first; link !== undefined; link = link.next) yield link.value;
+      for (let link = consumers.first; link !== undefined; link = link.next)
+        if (test(link.value)) return link.value;
+    return undefined;
   }
 
   /** Ends a consumer's turn. */

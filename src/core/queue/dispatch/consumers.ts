@@ -34,11 +34,10 @@ function isLate({ early, selector }: ConsumeRequest): boolean {
 function firstPauseOf(queue: GroupedQueue): Stop {
   // Those without credit may be thousands, so they are asked only if messages depend on it.
   const mayDrop = hasLeftovers(queue) || queue.pause !== undefined || queue.settings.retentionMs > 0;
-  for (const consumer of (mayDrop ? queue.consumers : queue.rotation) ?? []) {
-    const pause = pauseOf(consumer);
-    if (pause !== undefined && isServed(queue, consumer) && wantedBy(consumer) > 0) return pause;
-  }
-  return 'finished';
+  const paused = (mayDrop ? queue.consumers : queue.rotation)?.find(
+    (consumer) => pauseOf(consumer) !== undefined && isServed(queue, consumer) && wantedBy(consumer) > 0,
+  );
+  return (paused && pauseOf(paused)) ?? 'finished';
 }
 
 /** Push consumers, which receive messages while they have credit. */

@@ -172,7 +172,7 @@ export class Picker {
       if (table.sequence(slot) > (queue.leased?.[0] ?? Infinity) && queue.lock === undefined) return NONE;
       if (table.extras.size > 0 || retentionMs > 0) {
         const now = this.#core.clock.now();
-        if (this.#deadLetters.pastLife(slot, now)) {
+        if (table.extras.size > 0 && this.#deadLetters.pastLife(slot, now)) {
           if (expiry !== undefined && selection === undefined && !this.#deadLetters.mayExpireAtFront())
             return TOO_MANY_EXPIRED;
           void this.#deadLetters.moveToDeadLetter(queue, slot, 'expired');

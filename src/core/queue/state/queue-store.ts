@@ -307,7 +307,7 @@ export class QueueStore {
     this.arrive(queue, slot);
     const { groupedQueue } = queue;
     const { maxPriority, ordering } = groupedQueue.settings;
-    if (this.table.state(slot) === State.ready) this.offer(groupedQueue, slot);
+    if (this.table.extras.size > 0 && this.table.state(slot) === State.ready) this.offer(groupedQueue, slot);
     const mayUncoverExpired =
       groupedQueue.expiry !== undefined && groupedQueue.grown.size > 0 && this.table.extras.size > 0;
     const hasPriorities = (maxPriority > 0 || ordering !== undefined) && !groupedQueue.hasGroupKey;

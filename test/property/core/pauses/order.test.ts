@@ -1,7 +1,7 @@
 /* A pause changes neither the order of deliveries nor who gets them. */
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import type { Delivery } from '../../../../src/core/queue-types.js';
-import { BODY_BYTES, idsOf, LEASE, QUEUE, World } from './world.js';
+import { BODY_BYTES, DEAD, GROUP_KEY, idsOf, LEASE, QUEUE, World } from './world.js';
 
 const connection = { id: 'one' } as NonNullable<Parameters<World['consume']>[0]['connection']>;
 
@@ -39,4 +39,15 @@ it.each([
   world.consume({ credit: 9, connection: other, onDeliveries: (deliveries) => low.push(...deliveries) });
   await world.send(['first', 'second']);
   expect(idsOf(low)).toEqual(expected);
+});
+
+it('keeps the order of the dead letters of several groups, when only the first is on disk', async () => {
+  const deadLetter = { target: { route: 'target:' }, reasons: ['rejected'] } as const;
+  const world = await new World().open({ groupKey: GROUP_KEY, deadLetter });
+  const ids = Array.from({ length: 100 }, (_, i) => `m${i}`);
+  const tokens = await world.hold(ids);
+  world.target = DEAD;
+  vi.spyOn(world.journal, 'peek').mockReturnValueOnce(undefined);
+  await world.broker.settle({ tokens, settlement: { kind: 'reject' }, durable: true });
+  expect(idsOf(await world.broker.peek(DEAD, 100))).toEqual(ids);
 });
