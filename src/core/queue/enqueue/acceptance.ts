@@ -38,7 +38,7 @@ export class Acceptance implements SendResult {
     this.delayedTo = delayedTo;
   }
 
-  // eslint-disable-next-line @typescript-eslint/class-literal-property-style -- a field would be stored for every sent message
+  /** A getter, because a field would be stored for every sent message. */
   get origin(): Origin {
     return 'sender';
   }
