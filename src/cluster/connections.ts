@@ -5,7 +5,7 @@ import type { Log } from '../base/log.js';
 import { BrokerError } from '../core/errors.js';
 import type { Bus, BusStream, Coordinator, Member } from './contract.js';
 import { pause } from './held-calls.js';
-import { LeaseHolders } from './lease-holders.js';
+import { HolderChecks } from './holder-checks.js';
 import type { LeaseHolder } from '../core/reclaim-types.js';
 
 /** A client connection as seen by the node that accepted it. */
@@ -66,7 +66,7 @@ export class ForwardedConnections {
   /** Starts serving connections that other nodes forward. Returns a function that stops it. */
   serve(server: ConnectionServer): () => void {
     const accepters = new Map<AbortController, string>();
-    const holders = new LeaseHolders(this.#options.bus);
+    const holders = new HolderChecks(this.#options.bus);
     return this.#options.bus.serve(SERVICE, {
       request: (from) => {
         for (const [leaving, accepter] of accepters) if (accepter === from.id) leaving.abort();

@@ -35,7 +35,7 @@ import { servePartitions } from './remote/partition-server.js';
 import { Reclaims } from './facade/reclaims.js';
 import { leaderWaitMs } from './held-calls.js';
 import { NUMBERED_CALLS, STORE_FEATURE_KIND } from '../core/ports/store-features.js';
-import { LeaseHolders } from './lease-holders.js';
+import { HolderChecks } from './holder-checks.js';
 
 /** How often, in one node lease, a node checks the assignment of partitions and its catalog lease. */
 const POLLS_PER_LEASE = 20;
@@ -128,7 +128,7 @@ export class ClusterNode {
     const numbersCalls = (): boolean =>
       access.catalog.registry.get(STORE_FEATURE_KIND, NUMBERED_CALLS) !== undefined;
     const isStopping = (): boolean => this.broker.isStopping;
-    const holders = new LeaseHolders(parts.bus);
+    const holders = new HolderChecks(parts.bus);
     const shared = {
       ...parts,
       clock: parts.clusterClock,

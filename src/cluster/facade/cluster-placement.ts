@@ -23,7 +23,7 @@ import { PartitionStores } from '../keyed/partition-stores.js';
 import type { DeletionHolds } from '../../core/ports/deletion-holds.js';
 import { clusterHolds, type ClusterHoldsParts } from './cluster-holds.js';
 import type { PartitionStore } from '../../core/ports/partition-state.js';
-import type { LeaseHolders } from '../lease-holders.js';
+import type { HolderChecks } from '../holder-checks.js';
 import { UnwantedAnswers } from './unwanted-answers.js';
 
 const SERVICE = 'site';
@@ -37,7 +37,7 @@ export interface ClusterPlacementParts extends ClusterHoldsParts, Patience {
   readonly broker: ClusterBroker;
   readonly routes: Routes;
   readonly links: Links;
-  readonly holders: LeaseHolders;
+  readonly holders: HolderChecks;
   readonly bus: Bus;
   readonly clock: Clock;
   readonly ids: IdSource;

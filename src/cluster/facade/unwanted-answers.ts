@@ -2,7 +2,7 @@ import { utf8 } from '../../base/bytes.js';
 import { LinkedMap } from '../../base/linked-map.js';
 import type { LeaseHolder } from '../../core/reclaim-types.js';
 import type { Member } from '../contract.js';
-import type { LeaseHolders } from '../lease-holders.js';
+import type { HolderChecks } from '../holder-checks.js';
 import type { Links } from '../remote/links.js';
 
 const SERVICE = 'site.unwanted';
@@ -17,12 +17,12 @@ const NOTHING = new Uint8Array(0);
 export class UnwantedAnswers {
   readonly close: () => void;
   readonly #links: Links;
-  readonly #holders: LeaseHolders;
+  readonly #holders: HolderChecks;
   /** By the calling node and its number for the call. */
   readonly #calls = new LinkedMap<string, { isWanted: boolean }>();
   #lastNumber = 0;
 
-  constructor({ links, holders }: { readonly links: Links; readonly holders: LeaseHolders }) {
+  constructor({ links, holders }: { readonly links: Links; readonly holders: HolderChecks }) {
     this.#links = links;
     this.#holders = holders;
     this.close = links.serve(SERVICE, async (body, _signal, from) => {

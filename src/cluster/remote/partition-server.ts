@@ -3,7 +3,7 @@ import { NotHere, type LedPartition } from '../partitions/partition.js';
 import type { Links } from './links.js';
 import { PARTITION_SERVICE } from './protocol.js';
 import { ServedPartition } from './served-partition.js';
-import type { LeaseHolders } from '../lease-holders.js';
+import type { HolderChecks } from '../holder-checks.js';
 
 /**
  * Lets other nodes attach to the partitions that this node leads. Returns a function that stops serving and ends all
@@ -13,7 +13,7 @@ export function servePartitions(parts: {
   links: Links;
   partitionOf: (partition: number) => LedPartition | undefined;
   isMember: (node: string) => boolean;
-  holders: Pick<LeaseHolders, 'causeOfExpiry'>;
+  holders: Pick<HolderChecks, 'causeOfExpiry'>;
   waitMs: number;
   log: Log;
 }): () => void {

@@ -30,7 +30,7 @@ import type { CallNumber } from '../../core/call-types.js';
 import type { LeaseHolder } from '../../core/reclaim-types.js';
 import type { Patience } from '../held-calls.js';
 import { requeue } from '../../core/lease-ends.js';
-import type { LeaseHolders } from '../lease-holders.js';
+import type { HolderChecks } from '../holder-checks.js';
 
 type AnswerWriter<T> = (w: ByteWriter, value: T, names: NamesOut) => void;
 
@@ -55,7 +55,7 @@ interface Parts extends Patience {
   /** The partition's attachments. This one adds itself, and stays until its consumers have ended. */
   readonly attachments: Set<ServedPartition>;
   readonly isMember: (node: string) => boolean;
-  readonly holders: Pick<LeaseHolders, 'causeOfExpiry'>;
+  readonly holders: Pick<HolderChecks, 'causeOfExpiry'>;
 }
 
 /**

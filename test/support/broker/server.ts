@@ -5,6 +5,8 @@ import {
   type RunningBroker,
   type StartOptions,
 } from '../../../src/app/index.js';
+import { ManualClock } from '../../../src/base/clock.js';
+import { answerHolderChecksAtOnce } from '../cluster/holder-checks.js';
 import { clusterUrl, removeCluster, startForwarded } from '../cluster/test-cluster.js';
 import { temporaryFolder } from '../harness/folder.js';
 
@@ -53,6 +55,7 @@ export async function startServer(options: ServerOptions = {}): Promise<RunningB
     const running = await (natsUrl === undefined
       ? startPolymq(whole)
       : startForwarded(whole, store, natsUrl));
+    if (natsUrl !== undefined && rest.clock instanceof ManualClock) answerHolderChecksAtOnce();
     let removing: Promise<void> | undefined;
     const stop = running.stop.bind(running);
     running.stop = async (graceMs) => {

@@ -10,7 +10,7 @@ const NOTHING = new Uint8Array(0);
  * Finds out whose failure it is when a lease that went to another node expires. The member list cannot tell, because a node that has
  * crashed stays in it until its node lease ends. So the node is asked: if it still answers, its client has had the message.
  */
-export class LeaseHolders {
+export class HolderChecks {
   readonly #bus: Pick<Bus, 'request'>;
   /** By node. The leases that expire together share one question. */
   readonly #asking = new Map<string, Promise<PlainCause>>();
@@ -24,7 +24,7 @@ export class LeaseHolders {
   }
 
   /** Never rejects. */
-  causeOfExpiry(node: string): Promise<PlainCause> {
+  causeOfExpiry(node: string): ReturnType<LeaseHolder['causeOfExpiry']> {
     const asking = this.#asking.get(node) ?? this.#ask(node).finally(() => this.#asking.delete(node));
     this.#asking.set(node, asking);
     return asking;
