@@ -20,6 +20,8 @@ export interface NodeRequest {
   readonly body: Body | undefined;
   /** Present if the request is part of a transaction. */
   readonly transactionId: Buffer | undefined;
+  /** False once the link for the reply has ended. */
+  readonly canReply: () => boolean;
 }
 
 /** The request's `message-id` is added as the `correlation-id`. */
@@ -85,7 +87,8 @@ export class RequestNodes {
       const applicationProperties = readFields(sections.applicationProperties);
       const body = readBody(sections);
       const replies = this.#replyLinkOf(link, node, properties.replyTo);
-      const reply = await handle({ link, properties, applicationProperties, body, transactionId });
+      const canReply = (): boolean => !replies.link.isEnded;
+      const reply = await handle({ link, properties, applicationProperties, body, transactionId, canReply });
       settle();
       const correlationId = properties.messageId ?? properties.correlationId;
       this.#send(replies, { ...reply, properties: { correlationId, ...reply.properties } });

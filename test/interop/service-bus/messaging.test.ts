@@ -1,6 +1,7 @@
 import type { ServiceBusMessage, ServiceBusReceivedMessage, ServiceBusReceiver } from '@azure/service-bus';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.js';
+import { ChosenDeliveries } from '../../../src/core/queue/dispatch/chosen-deliveries.js';
 import { useServer } from '../../support/broker/server.js';
 import { HAS_TEST_API, Namespace } from './namespace.js';
 
@@ -191,6 +192,30 @@ describe('a queue', () => {
       });
     },
   );
+
+  it('does not count the delivery of a deferred message whose client has left before the reply', async () => {
+    const { name, receiver } = await setUp({ maxDeliveryCount: 2 }, { body: 1 });
+    const first = await next(receiver);
+    await receiver.deferMessage(first);
+    const leaving = namespace.client();
+    let answered: (deliveries: unknown) => void = () => undefined;
+    const hasAnswered = new Promise((resolve) => (answered = resolve));
+    const slow = vi.spyOn(ChosenDeliveries.prototype, 'receiveParked');
+    onTestFinished(() => slow.mockRestore());
+    slow.mockImplementationOnce(async function (this: ChosenDeliveries, request) {
+      await leaving.close();
+      const deliveries = await this.receiveParked(request);
+      answered(deliveries);
+      return deliveries;
+    });
+    leaving
+      .createReceiver(name, MANUAL)
+      .receiveDeferredMessages(first.sequenceNumber!)
+      .catch(() => undefined);
+    expect(await hasAnswered).toHaveLength(1);
+    const again = await vi.waitFor(() => receiver.receiveDeferredMessages(first.sequenceNumber!), 10_000);
+    expect(again).toMatchObject([{ body: 1, state: 'deferred', deliveryCount: 1 }]);
+  });
 
   it('keeps a deferred message until it is asked for by number', async () => {
     const { receiver, dead, peek } = await setUp({}, { body: 1 }, { body: 2 });

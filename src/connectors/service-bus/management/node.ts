@@ -62,7 +62,7 @@ async function answer(peer: Peer, address: Address, request: NodeRequest): Promi
 }
 
 async function run(peer: Peer, address: Address, request: NodeRequest): Promise<FieldsInput | undefined> {
-  const { applicationProperties, body, transactionId } = request;
+  const { applicationProperties, body, transactionId, canReply } = request;
   const name = as.text(applicationProperties.get('operation')) ?? '';
   const operation = name.startsWith(VENDOR) ? OPERATIONS.get(name.slice(VENDOR.length)) : undefined;
   if (operation === undefined)
@@ -85,7 +85,10 @@ async function run(peer: Peer, address: Address, request: NodeRequest): Promise<
   peer.shared.usage.touch(endpoint.entity);
   await endpoint.ensureQueue(peer.shared);
   const linkName = as.text(applicationProperties.get('associated-link-name'));
-  const result = await operation.run({ peer, endpoint, transaction, linkName }, new Arguments(fields));
+  const result = await operation.run(
+    { peer, endpoint, transaction, linkName, canReply },
+    new Arguments(fields),
+  );
   audit?.();
   return result;
 }

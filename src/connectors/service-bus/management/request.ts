@@ -20,6 +20,8 @@ export interface ManagementContext {
   readonly transaction: Transaction | undefined;
   /** The name of the sender or receiver that the request is for. */
   readonly linkName: string | undefined;
+  /** False once the client has left. */
+  readonly canReply: () => boolean;
 }
 
 export interface ManagementOperation {

@@ -1,3 +1,4 @@
+import { requeue } from '../../../../core/lease-ends.js';
 import { as, of } from '../../../../transport/amqp10/types/value.js';
 import { ServiceBusError } from '../../errors.js';
 import { LockTokens } from '../../links/lock-tokens.js';
@@ -30,6 +31,10 @@ export const receiveBySequenceNumber: ManagementOperation = {
       lock: hasSessions ? heldSession(context, request).lock : undefined,
     });
     const deliveries = await underLock(endpoint, receiving).catch(messageNotFound);
+    if (!deletes && !context.canReply()) {
+      await client.brokerWithoutFaults.settle({ tokens: deliveries, settlement: requeue('unsent') });
+      return undefined;
+    }
     peer.shared.counters.delivered_messages_total += deliveries.length;
     const tokens = new LockTokens(endpoint);
     const entries = deliveries.map((delivery) => {
