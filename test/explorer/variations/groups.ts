@@ -47,7 +47,9 @@ function findQueues(setup: Setup, steps: Steps, mode: string): Map<string, boole
     predict(model, step);
     for (const queue of model.all('amqp-queue')) {
       const copies = model.copies(queue);
-      queues.set(queue.name, queues.get(queue.name) === true || mayLoseOrder(copies));
+      // A route or a shovel that has to wait requeues what it has taken.
+      const isHeldUp = copies.length > 1 && model.movers(queue).length > 0;
+      queues.set(queue.name, queues.get(queue.name) === true || isHeldUp || mayLoseOrder(copies));
       if (
         queue.groups !== undefined ||
         queue.type === 'priority' ||

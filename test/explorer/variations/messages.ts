@@ -2,6 +2,9 @@
 import { Plan } from '../generate/plan.js';
 import type { KnownFault } from '../known-faults.js';
 import { ABILITIES } from '../model/abilities.js';
+import { Undetermined } from '../model/copy.js';
+import type { Model } from '../model/model.js';
+import { fillOf } from '../model/quota.js';
 import type { Message, Setup, Step } from '../script.js';
 import { GROUP_HEADER } from './table.js';
 import { withEffect, type VariedStep } from './varied-steps.js';
@@ -23,10 +26,21 @@ const ATTRIBUTES_MAX = 8;
 const isNumbered = ({ body }: Message): boolean =>
   /^(\{"n":")?#\d+/.test(body ?? '') && !body!.includes('dots>');
 
+/** The invariants ask how full a script's own quota is, which a burst can leave open. */
+function isFillKnown(model: Model): boolean {
+  try {
+    if (model.cappedStores > 0) fillOf(model);
+    return true;
+  } catch (error) {
+    if (error instanceof Undetermined) return false;
+    throw error;
+  }
+}
+
 export function predictableIn(setup: Setup, faults: readonly KnownFault[]): IsPredictable {
   return (steps) => {
     const plan = new Plan(setup, faults);
-    return steps.every(({ step }) => plan.add(step));
+    return steps.every(({ step }) => plan.add(step) && isFillKnown(plan.model));
   };
 }
 
