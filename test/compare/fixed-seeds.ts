@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { chooseVariations } from '../explorer/variations/table.js';
 import { ROOT } from '../mistakes/sets.js';
 import { clusterMissing } from '../rig/deployments/cluster.js';
 import { scaled, scaledTimeout, seedOr } from '../support/harness/switches.js';
@@ -12,21 +13,26 @@ import type { Protocol, Suite } from './suite.js';
 
 const TIMEOUT_MS = 900_000;
 const LANES = 4;
+/** Fewer scripts might give a variation nothing to work on. */
+const VARIED_SCRIPTS_MIN = 6;
 
 /** Declares a protocol's tests for CI. `full` has the numbers of scripts at scale 1. */
 export function testFixedSeeds(
   protocol: Protocol,
   suite: Suite,
   plants: readonly Plant[],
-  full: Record<'single' | 'cluster', number> & { lanes?: number },
+  full: Record<'single' | 'cluster' | 'varied', number> & { lanes?: number },
 ): void {
-  async function compare(comparison: Comparison, count: number): Promise<void> {
+  async function compare(comparison: Comparison, count: number, isVaried = false): Promise<void> {
     const reports: string[] = [];
     const onFailure = (failure: Failure): boolean => reports.push(comparison.format(failure)) === 0;
-    const scripts = seededScripts(comparison, seedOr(1), scaled(count));
-    const { passed } = await search(comparison, scripts, { lanes: full.lanes ?? LANES, onFailure });
+    const scripts = [...seededScripts(comparison, seedOr(1), count)].map((script) =>
+      // With all variations at once, the scripts share one broker.
+      isVaried ? { ...script, variations: chooseVariations(script.seed, suite.variations) } : script,
+    );
+    const { passed } = await search(comparison, scripts.values(), { lanes: full.lanes ?? LANES, onFailure });
     expect(reports.join('\n\n')).toBe('');
-    expect(passed).toBe(scaled(count));
+    expect(passed).toBe(count);
   }
 
   describe(`the comparison of ${protocol}`, { timeout: scaledTimeout(TIMEOUT_MS) }, () => {
@@ -37,7 +43,7 @@ export function testFixedSeeds(
 
       // The planted scripts mostly wait, so they run beside the others.
       it.concurrent('finds no loss, no repeat and no unlisted difference', () =>
-        compare(comparison, full.single));
+        compare(comparison, scaled(full.single)));
 
       it.concurrent.for(plants)('finds $finds, planted in $entry', async (plant, { expect }) => {
         const script = { protocol, seed: 0, isCluster: false, steps: plant.steps };
@@ -50,6 +56,12 @@ export function testFixedSeeds(
         const { failure } = await comparison.run({ ...script, steps: tamperedSteps(plant) }, { drainMs });
         expect(failure?.violations.join('\n')).toMatch(new RegExp(`: ${verdict}:.* ${message} `));
       });
+
+      it('finds the same under the variations, all of which take effect', async () => {
+        await compare(comparison, Math.max(VARIED_SCRIPTS_MIN, scaled(full.varied)), true);
+        await comparison.close();
+        expect(suite.variations.filter((one) => comparison.effects.countOf(one) === 0)).toEqual([]);
+      });
     });
 
     it.skipIf(clusterMissing)(
@@ -58,7 +70,7 @@ export function testFixedSeeds(
         const comparison = new Comparison(protocol, suite, true);
         onTestFinished(() => comparison.close());
         await comparison.start();
-        await compare(comparison, full.cluster);
+        await compare(comparison, scaled(full.cluster));
       },
     );
 
