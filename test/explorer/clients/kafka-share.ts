@@ -102,7 +102,7 @@ export class ShareConsumer {
     const records: KafkaDelivery[] = [];
     const gaps: Place[] = [];
     for (const { partitionIndex: partition, acquiredRecords, records: bytes } of results) {
-      const batches = splitBatches((bytes ?? new Uint8Array()) as Uint8Array);
+      const batches = splitBatches(bytes ?? new Uint8Array());
       const all = batches.flatMap((batch) =>
         readBatchHeader(batch).isControl ? [] : [...readRecords(batch)],
       );

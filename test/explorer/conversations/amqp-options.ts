@@ -180,7 +180,10 @@ async function sharedPrefetch(t: Talk): Promise<void> {
   const held = await t.gets('The first consumer', first, 'a b');
   const second = await client.consume(queues[1]);
   // With a version, each consumer's own prefetch has ended the channel's.
-  if (isSince(t.world.model, 3.13)) return void (await t.gets('The second consumer', second, 'a b'));
+  if (isSince(t.world.model, 3.13)) {
+    await t.gets('The second consumer', second, 'a b');
+    return;
+  }
   await t.gets("The rest of a channel's prefetch", second, 'a');
   check('Waiting messages', (await client.channel.checkQueue(queues[1])).messageCount, 1);
   await first.reject!(held.slice(1));

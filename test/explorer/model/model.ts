@@ -1,7 +1,7 @@
 import type { Resource, Setup } from '../script.js';
 import { asDeadLetter, assume, unordered, type Copy, type Death } from './copy.js';
 import { Arrivals } from './arrivals.js';
-import { isCapped, noteCapped } from './quota.js';
+import { assumeCountable, isCapped } from './capped.js';
 import { REFERENCES, type DiceOf, type KindOf } from './kind.js';
 
 export type Dice = DiceOf<Model>;
@@ -187,7 +187,10 @@ export class Model {
 
   store(self: Resource, given: Copy): void {
     const kind = this.kind(self.name);
-    if (isCapped(self)) noteCapped(self, given, this);
+    if (isCapped(self)) {
+      assumeCountable(kindName(self.name), given, this.setup);
+      this.cappedStores++;
+    }
     const keeps = kind.role === 'queue' || kind.role === 'log';
     const here = keeps ? this.#visiting(self, given) : given;
     const copy = keeps && !kind.forwards?.(self, this) ? this.arrive(here) : here;

@@ -2,16 +2,11 @@
  * A storage quota, as docs/quotas.md describes it. The stored size of a message is not documented, so the model knows only bounds. Large
  * messages in native queues fill the quota, and all other messages together are too few and too small to make a difference.
  */
-import { toBytes, type Resource, type Setup } from '../script.js';
-import { assume, MIB, type Copy } from './copy.js';
+import { toBytes, type Resource } from '../script.js';
+import { isCapped, QUOTA } from './capped.js';
+import { assume } from './copy.js';
 import { kindName, type Model } from './model.js';
 
-/** The quota covers the resources whose names begin with this. */
-export const CAPPED = 'capped_';
-export const QUOTA = { name: 'capped', channels: [`*${CAPPED}*`], bytes: MIB };
-export const QUOTA_SETTINGS: Setup['settings'] = { QUOTAS_STORAGE: JSON.stringify([QUOTA]) };
-
-const SMALL_BODY_BYTES_MAX = 256;
 /** With its attributes, envelopes and framing, in both a Pub/Sub topic and its subscription. */
 const SMALL_MESSAGE_BYTES_MAX = 4096;
 
@@ -20,20 +15,6 @@ export type Fill = 'room' | 'full' | 'twice';
 
 export const fillAt = (bytes: number): Fill =>
   bytes < QUOTA.bytes ? 'room' : bytes < 2 * QUOTA.bytes ? 'full' : 'twice';
-
-export const isCapped = ({ name }: Resource): boolean => name.includes(CAPPED);
-export const hasQuota = ({ setup }: Model): boolean =>
-  setup.settings?.['QUOTAS_STORAGE'] === QUOTA_SETTINGS['QUOTAS_STORAGE'];
-
-/** Call it for each message that a resource under the quota stores. */
-export function noteCapped(self: Resource, { body }: Copy, model: Model): void {
-  assume(hasQuota(model), 'the broker has the quota');
-  assume(
-    kindName(self.name) === 'native-queue' || toBytes(body).length <= SMALL_BODY_BYTES_MAX,
-    'only native queues have large messages',
-  );
-  model.cappedStores++;
-}
 
 export function fillOf(model: Model): Fill {
   const least = model

@@ -15,6 +15,7 @@ import { probe, type Probe } from './probe.js';
 
 const ACCOUNT = '123456789012';
 const OTHER_VHOST = 'other';
+const UNKNOWN_TOPIC = 3;
 
 /** A plain queue is a quorum queue that allows one failure, which a nack is not. */
 async function quorumDefaults(t: Talk): Promise<void> {
@@ -142,8 +143,12 @@ async function withoutTransforms(t: Talk): Promise<void> {
 }
 
 async function topicDefaults(t: Talk): Promise<void> {
-  const client = await t.world.connect(kafka);
-  await refuses('A send to a missing topic', client.send(t.name, messages('a')), /topic-partition|unknown/i);
+  const { wire } = await t.world.connect(kafkaWire);
+  const { topics } = await wire.call('Metadata', 12, {
+    topics: [{ name: t.name }],
+    allowAutoTopicCreation: true,
+  });
+  check('The error for a missing topic', topics[0]!.errorCode, UNKNOWN_TOPIC);
   await t.define('kafka-topic', { name: t.name });
   const sender = await t.world.connect(kafka);
   await sender.send(t.name, [{ body: 'old', record: { partition: 2 } }]);

@@ -1,5 +1,5 @@
 import { CONVERSATIONS } from '../../conversations/index.js';
-import { QUOTA_SETTINGS } from '../../model/quota.js';
+import { QUOTA_SETTINGS } from '../../model/capped.js';
 import { VERSION_SETTING } from '../../model/rabbitmq.js';
 import type { Setup } from '../../script.js';
 import { GENERATED_KINDS, type Builder } from '../builder.js';

@@ -1,6 +1,6 @@
 /* A storage quota that is reached. One large message uses it up, and consuming that message makes room again. */
 import { SHARE_GROUP } from '../../model/kinds/kafka-share.js';
-import { CAPPED, QUOTA } from '../../model/quota.js';
+import { CAPPED, QUOTA } from '../../model/capped.js';
 import type { Settings } from '../../script.js';
 import type { Builder } from '../builder.js';
 import { settle } from '../directed.js';

@@ -2,7 +2,8 @@ import type { Resource, Settings } from '../../script.js';
 import { assume, exceeds, MIB, through, unordered, withAttribute, type Copy } from '../copy.js';
 import { DURATIONS, type Dice, type Kind, type Model } from '../model.js';
 import { defineRule, generateRule, judge, SET_SUBJECT } from './service-bus-rules.js';
-import { isCapped, waitsForQuota } from '../quota.js';
+import { isCapped } from '../capped.js';
+import { waitsForQuota } from '../quota.js';
 
 const BYTES_MAX = MIB / 4;
 const FORWARDS_MAX = 3;
