@@ -5,7 +5,7 @@ import { withoutStacks } from '../../../stacks.js';
 import { BUGS } from './bugs.js';
 import { ShareWorld } from './world.js';
 
-const SEEDS = scaled(12);
+const SEEDS = scaled(24);
 const FIRST_SEED = seedOr(1);
 const SEEDS_OF_A_BUG = 30;
 /** A seed that runs alone prints its events. */

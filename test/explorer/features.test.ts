@@ -1,0 +1,24 @@
+/* The first seeds, which are all that a short run takes, have no quota and no version of RabbitMQ, and few share groups. */
+import { afterAll, expect, it } from 'vitest';
+import { Explorer, formatFailure } from './explorer.js';
+import { hasShape } from './generate/compose.js';
+
+const explorer = new Explorer();
+afterAll(() => explorer.close());
+
+it.each([
+  'shareGroups limits',
+  'shareGroups locks killed',
+  'versions 4.3',
+  'quotas deadLetters',
+  'quotas moves',
+])(
+  'keeps every message of the shape %s',
+  async (shape) => {
+    let seed = 0;
+    while (!hasShape(seed, shape)) seed++;
+    const failure = await explorer.run(explorer.generate(seed));
+    if (failure) expect.fail(formatFailure(failure));
+  },
+  600_000,
+);
