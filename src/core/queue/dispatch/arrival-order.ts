@@ -44,14 +44,15 @@ export class ArrivalOrder {
   }
 
   #mattersFor(queue: GroupedQueue, slots: readonly number[]): boolean {
-    const store = this.#core.queues;
-    const { table } = store;
+    const { table } = this.#core.queues;
     const { expiry } = queue;
     if (queue.hasGroupKey) return false;
     const level = table.priority(slots[0] as number);
     const mayUncoverExpired = expiry !== undefined && queue.grown.size > 0 && table.extras.size > 0;
     if (!mayUncoverExpired && slots.every((slot) => table.priority(slot) === level)) return false;
-    const hasExpired = expiry !== undefined && slots.some((slot) => store.isExpiredOnArrival(slot));
+    const hasExpired =
+      expiry !== undefined &&
+      slots.some((slot) => table.extras.get(slot)?.expiresAt === table.enqueuedAt(slot));
     return hasExpired || dropsHead(queue.settings) || hasWaitingConsumer(queue);
   }
 

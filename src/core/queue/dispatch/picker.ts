@@ -3,6 +3,7 @@ import type { CoreContext } from '../../core-context.js';
 import type { ReceiveRequest } from '../../queue-types.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
 import type { GroupedQueue, OrderedBatch, Queue } from '../state/grouped-queue.js';
+import { offer } from '../state/offers.js';
 import type { Stop } from '../state/pauses.js';
 import type { Selection } from './consumer-rotation.js';
 import { orderedBatch } from './ordered-batches.js';
@@ -200,7 +201,7 @@ export class Picker {
       if (queue === undefined) store.discardPicked(slot);
       else {
         store.putBack(queue, slot);
-        store.offer(queue.groupedQueue, slot);
+        offer(store, queue.groupedQueue, slot);
       }
     }
   }

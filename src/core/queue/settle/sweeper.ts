@@ -5,6 +5,7 @@ import { takeDue } from './due-slots.js';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import { waitsForFront } from '../state/front-expiry.js';
 import { State } from '../state/message-table.js';
+import { offer, postponeExpiry } from '../state/offers.js';
 import { holdsExpiry } from '../state/pauses.js';
 import type { Returns } from './returns.js';
 import { expireLeases } from './lease-expiry.js';
@@ -91,7 +92,7 @@ export class Sweeper {
       if (store.wasOut(slot)) store.endDelay(queue, slot);
       else if (store.table.extrasOf(slot).delayedTo === 0) {
         // It was picked for a receiver, and only set aside because it could not be read.
-        store.offer(queue.groupedQueue, slot);
+        offer(store, queue.groupedQueue, slot);
         store.endDelay(queue, slot);
       } else this.#join(queue, slot);
     } else if (state === State.ready) this.#expire(queue, slot, now);
@@ -111,7 +112,7 @@ export class Sweeper {
     // A dispatch may have stopped at it. See `EXPIRED_AT_ONCE_MAX`.
     if (groupedQueue.expiry !== undefined) store.touch(groupedQueue);
     if (this.#deadLetters.endLife(queue, slot, { now })) return;
-    if (holdsExpiry(groupedQueue)) store.postponeExpiry(groupedQueue, slot);
+    if (holdsExpiry(groupedQueue)) postponeExpiry(store, groupedQueue, slot);
     // The settings have changed since its deadline was set, or expiry is suspended.
     else store.armLife(groupedQueue, slot, expiryCheckAt(this.#core.clock, 0));
   }
@@ -126,7 +127,7 @@ export class Sweeper {
       store.endDelay(queue, slot);
       return;
     }
-    store.offer(groupedQueue, slot);
+    offer(store, groupedQueue, slot);
     const to = groupedQueue.settings.dueTo ?? (queue.isOrdered && queue.isGroup ? 'origin' : 'tail');
     // During a rewind (`paused`), messages keep their sequence.
     if (to === 'origin' || groupedQueue.paused > 0) store.endDelay(queue, slot);

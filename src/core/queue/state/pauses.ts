@@ -7,10 +7,10 @@ import type { Clock } from '../../../base/clock.js';
 import type { GroupedQueue } from './grouped-queue.js';
 
 /** The longest time for which dispatch may lag behind while it keeps the queue's limits from applying. */
-export const PAUSE_MS_MAX = 5000;
+export const DISPATCH_LAG_MS_MAX = 5000;
 
 /**
- * The reasons for which dispatch stops although a receiver may want a ready message. `PAUSE_MS_MAX` applies to the `bounded` ones. During
+ * The reasons for which dispatch stops although a receiver may want a ready message. `DISPATCH_LAG_MS_MAX` applies to the `bounded` ones. During
  * an `exclusive` one, nothing may remove messages however long it takes.
  */
 const PAUSES = {
@@ -45,7 +45,7 @@ export type Stop = Pause | 'finished';
 
 declare const FINISHED: unique symbol;
 
-/** A queue whose dispatch has finished, or has lagged for longer than `PAUSE_MS_MAX`. Use it before anything else can reach the queue. */
+/** A queue whose dispatch has finished, or has lagged for longer than `DISPATCH_LAG_MS_MAX`. Use it before anything else can reach the queue. */
 export type Finished = GroupedQueue & { readonly [FINISHED]: true };
 
 /** The state of a queue from the first pause of its dispatch until that finishes. */
@@ -78,7 +78,7 @@ export function notePause(
   if (backlog === undefined || queue.delivered >= backlog.delivered || now < backlog.at) {
     if (backlog !== undefined) pause.since = Math.min(backlog.at, now);
     pause.backlog = { at: now, delivered: queue.delivered + queue.ready };
-  } else if (now >= backlog.at + PAUSE_MS_MAX) pause.isOverdue = true;
+  } else if (now >= backlog.at + DISPATCH_LAG_MS_MAX) pause.isOverdue = true;
   return pause.isOverdue ? (queue as Finished) : undefined;
 }
 

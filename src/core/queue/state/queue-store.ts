@@ -16,6 +16,7 @@ import { GroupStates } from './group-states.js';
 import type { GroupedQueue, Queue } from './grouped-queue.js';
 import { deathOf, HeldDeadLetters, isHeld } from '../dead-letter/held-dead-letters.js';
 import { MessageTable, State } from './message-table.js';
+import { offer } from './offers.js';
 import { REQUEUED_LEVEL } from './priority-levels.js';
 import { TrackedMessages } from '../reports/tracked-messages.js';
 import { slotsOf, type SlotList } from './slot-list.js';
@@ -307,30 +308,12 @@ export class QueueStore {
     this.arrive(queue, slot);
     const { groupedQueue } = queue;
     const { maxPriority, ordering } = groupedQueue.settings;
-    if (this.table.extras.size > 0 && this.table.state(slot) === State.ready) this.offer(groupedQueue, slot);
+    if (this.table.extras.size > 0 && this.table.state(slot) === State.ready) offer(this, groupedQueue, slot);
     const mayUncoverExpired =
       groupedQueue.expiry !== undefined && groupedQueue.grown.size > 0 && this.table.extras.size > 0;
     const hasPriorities = (maxPriority > 0 || ordering !== undefined) && !groupedQueue.hasGroupKey;
     if ((hasPriorities || mayUncoverExpired) && groupedQueue.dirty)
       (groupedQueue.newlyEnqueued ??= []).push(slot);
-  }
-
-  /** Leaves the expiry of a message that is ready, or about to be, to the end of the queue's next dispatch. */
-  offer(groupedQueue: GroupedQueue, slot: number): void {
-    const { extras } = this.table;
-    if (extras.size > 0 && (extras.get(slot)?.expiresAt ?? 0) > 0) this.postponeExpiry(groupedQueue, slot);
-  }
-
-  /** Like `offer`, also for a message that has no TTL but a deadline for its retention. */
-  postponeExpiry(groupedQueue: GroupedQueue, slot: number): void {
-    (groupedQueue.landed ??= new Set()).add(slot);
-    groupedQueue.attended = true;
-    this.touch(groupedQueue);
-  }
-
-  isExpiredOnArrival(slot: number): boolean {
-    const { table } = this;
-    return table.extras.size > 0 && table.extras.get(slot)?.expiresAt === table.enqueuedAt(slot);
   }
 
   /** Takes a pending message straight to `picked`, for early dispatch. */

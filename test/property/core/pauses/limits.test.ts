@@ -1,7 +1,7 @@
 /* The other side of pauses.test.ts: a queue's limits hold for the messages that no receiver takes. */
 import { describe, expect, it } from 'vitest';
 import { NOTHING } from '../../../../src/core/queue/state/bounds.js';
-import { PAUSE_MS_MAX, type Pause } from '../../../../src/core/queue/state/pauses.js';
+import { DISPATCH_LAG_MS_MAX, type Pause } from '../../../../src/core/queue/state/pauses.js';
 import { shortenSlices } from '../../../support/core/short-slices.js';
 import { LIMIT, RULES, type Rule } from './rules.js';
 import { runIntoPause } from './run.js';
@@ -29,7 +29,7 @@ describe('a pause that does not end', () => {
     ] as const) {
       const rule = RULES.get(name) as Rule;
       const world = await runIntoPause({ scenario, rule, receiver: 'consumer' }, true);
-      await world.advance(PAUSE_MS_MAX);
+      await world.advance(DISPATCH_LAG_MS_MAX);
       await world.advance(100);
       expect(readyIn(world), name).toBeLessThanOrEqual(most);
     }
@@ -51,7 +51,7 @@ describe('a pause that does not end', () => {
     await world.send(['first-1', 'first-2', 'first-3']);
     for (let i = 0; i < 20; i++) {
       await world.send(numbered(3, (n) => `${i}-${n}`));
-      await world.advance(PAUSE_MS_MAX / 5);
+      await world.advance(DISPATCH_LAG_MS_MAX / 5);
       consumer.grant(3);
     }
     expect([world.delivered.length, readyIn(world)]).toEqual([60, 3]);

@@ -19,7 +19,7 @@ export interface Scenario {
   readonly receivers?: readonly ReceiverKind[];
   readonly shared?: Partial<QueueSettings>;
   /** Runs before the queue has a limit or a receiver. */
-  prepare?(world: World, isPausing: boolean): Promise<void>;
+  readonly prepare?: (world: World, isPausing: boolean) => Promise<void>;
   /** How many messages the receivers want. */
   readonly wanted?: number;
   /** All messages are being written when the pause begins. */
