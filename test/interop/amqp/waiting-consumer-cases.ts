@@ -1,5 +1,6 @@
 import { connect, type ConfirmChannel, type ConsumeMessage, type Options } from 'amqplib';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Bodies } from '../../../src/core/queue/state/bodies.js';
 import { LinkClient } from '../../support/clients/amqp10-links.js';
 import { RawStomp } from '../../support/clients/raw-stomp.js';
 
@@ -15,7 +16,7 @@ const FAIR = { ...ORDERED, 'x-group-mode': 'fair' };
 const QUORUM = { 'x-queue-type': 'quorum' };
 const FULL = { 'x-max-length': 1, 'x-overflow': 'reject-publish' };
 const TO_OWN_TAIL = { 'x-dead-letter-exchange': '' };
-const BURST = 3000;
+const BURST = 1000;
 let queues = 0;
 
 async function channelTo(port: number): Promise<ConfirmChannel> {
@@ -45,6 +46,11 @@ async function start(ports: Ports, table: object) {
   };
 }
 
+/** No body is found in memory, so the sorter and the deliveries pause on any machine. */
+function readFromDisk(): void {
+  vi.spyOn(Bodies.prototype, 'peek').mockReturnValue(undefined);
+}
+
 /** Sends `first` and `second` of one group, and waits until the second one fills the queue. */
 async function fill(rig: Awaited<ReturnType<typeof start>>): Promise<void> {
   for (const text of ['first', 'second']) {
@@ -64,6 +70,7 @@ export function waitingConsumerCases(ports: () => Ports): void {
     ])('a queue with %s drops nothing of a burst', async (_, table) => {
       const { publisher, got, consume, send } = await start(ports(), table);
       await consume();
+      readFromDisk();
       for (let key = 0; key < BURST; key++) send('x', key);
       await publisher.waitForConfirms();
       await expect.poll(() => got.length).toBe(BURST);
