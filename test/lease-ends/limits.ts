@@ -20,7 +20,7 @@ export interface Receiver {
   /** Tells the broker that it could not handle the message. */
   fail(): Promise<void>;
   /** Gives the message back without calling that a failure. Only with `Limit.returns`. */
-  giveBack(): Promise<void>;
+  release(): Promise<void>;
   close(): Promise<void>;
   /** Drops the connection. */
   cut(): void;
@@ -67,7 +67,7 @@ async function receiverOf(client: Client, name: string, options: object): Promis
   return {
     take: async (waitMs) => (held = await consumer.take(1, waitMs)).length > 0,
     fail: () => consumer.release(held),
-    giveBack: () => consumer.release(held),
+    release: () => consumer.release(held),
     close: () => client.close(),
     cut: () => client.cut(),
   };
@@ -124,7 +124,7 @@ const amqpLimit: Limit = {
         client.channel.reject(held[0]!.raw, true);
         await client.channel.checkQueue(name);
       },
-      giveBack: () => consumer.release(held),
+      release: () => consumer.release(held),
       close: () => client.close(),
       cut: () => client.cut(),
     };
@@ -141,7 +141,7 @@ const stompLimit: Limit = {
       take: async (waitMs) =>
         (await (receiver ??= receiverOf(client, name, { isPushed: true }))).take(waitMs),
       fail: () => client.close(),
-      giveBack: () => client.close(),
+      release: () => client.close(),
       close: () => client.close(),
       cut: () => client.cut(),
     };

@@ -49,7 +49,7 @@ export const SHARE_LIMIT: Limit = {
     return {
       take: async (maxWaitMs) => (await member.fetch({ maxWaitMs })).startsWith('0-0'),
       fail: release,
-      giveBack: release,
+      release,
       close: () => member.leave().finally(() => wire.close()),
       cut: () => void wire.close(),
     };

@@ -122,10 +122,6 @@ export class Rooms {
     this.#core = core;
   }
 
-  clear(): void {
-    if (this.#measured.size > 0) this.#measured.clear();
-  }
-
   /** For a queue with a limit. Returns false if it refuses a client's message. Throws `no-room` if a transfer's does not fit. */
   admits(queue: GroupedQueue, message: Arrival, isTransfer: boolean): boolean {
     if (!isTransfer && queue.settings.overflow === 'drop-head') return true;

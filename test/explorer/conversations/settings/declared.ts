@@ -3,7 +3,7 @@ import { amqp } from '../../../rig/clients/amqp.js';
 import { kafka } from '../../../rig/clients/kafka.js';
 import { mqtt } from '../../../rig/clients/mqtt.js';
 import { native } from '../../../rig/clients/native.js';
-import { pubSub } from '../../../rig/clients/pubsub.js';
+import { pubSub as gcp } from '../../../rig/clients/pubsub.js';
 import { sqs } from '../../../rig/clients/sqs.js';
 import { kafkaWire, ShareConsumer } from '../../clients/kafka-share.js';
 import { messages, refuses, type Talk } from '../talk.js';
@@ -56,7 +56,7 @@ async function chain(t: Talk): Promise<void> {
   await member.take(t.world, 1, false);
   await refuses(
     'A message without the schema',
-    (await t.world.connect(pubSub)).send('chain', messages('a')),
+    (await t.world.connect(gcp)).send('chain', messages('a')),
     /schema/i,
   );
 }
@@ -75,8 +75,8 @@ export const DECLARED: readonly Probe[] = [
     await holds(t, 'real', 1);
   }),
   probe({ CONNECTORS_PUB_SUB_PROJECTS: ['polymq,listed:reader'] }, async (t) => {
-    await (await t.world.connect(pubSub)).send('listed', messages('a'));
-    await holds(t, pubSub.channelOf('reader'), 1);
+    await (await t.world.connect(gcp)).send('listed', messages('a'));
+    await holds(t, gcp.channelOf('reader'), 1);
   }),
   probe(
     {

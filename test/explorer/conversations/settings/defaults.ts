@@ -3,7 +3,7 @@ import { amqp, type AmqpDelivery } from '../../../rig/clients/amqp.js';
 import { kafka } from '../../../rig/clients/kafka.js';
 import { mqtt } from '../../../rig/clients/mqtt.js';
 import { eventsStore, native } from '../../../rig/clients/native.js';
-import { pubSub, subscriptionOf, topicOf } from '../../../rig/clients/pubsub.js';
+import { pubSub as gcp, subscriptionOf, topicOf } from '../../../rig/clients/pubsub.js';
 import { sqs } from '../../../rig/clients/sqs.js';
 import { openStomp } from '../../../rig/clients/stomp-session.js';
 import { stomp } from '../../../rig/clients/stomp.js';
@@ -83,7 +83,7 @@ async function signedNotification(t: Talk): Promise<void> {
 }
 
 async function subscription(t: Talk, settings: object = {}) {
-  const client = await t.world.connect(pubSub);
+  const client = await t.world.connect(gcp);
   await client.publisher.createTopic({ name: topicOf(t.name) });
   await client.subscriber.createSubscription({
     name: subscriptionOf(t.name),
@@ -132,11 +132,11 @@ async function cloudEventPush(t: Talk): Promise<void> {
 async function keptExport(t: Talk): Promise<void> {
   const { client } = await subscription(t, { bigqueryConfig: { table: 'project.dataset.table' } });
   await client.send(t.name, messages('a'));
-  check('The messages that it keeps', await t.count(pubSub.channelOf(t.name)), 1);
+  check('The messages that it keeps', await t.count(gcp.channelOf(t.name)), 1);
 }
 
 async function withoutTransforms(t: Talk): Promise<void> {
-  const { publisher } = await t.world.connect(pubSub);
+  const { publisher } = await t.world.connect(gcp);
   const javascriptUdf = { functionName: 'same', code: 'function same(message) { return message; }' };
   const topic = { name: topicOf(t.name), messageTransforms: [{ javascriptUdf }] };
   await refuses('A topic with a transform', publisher.createTopic(topic), /transform/i);
