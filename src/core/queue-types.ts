@@ -344,6 +344,8 @@ export interface ConsumeRequest extends Receiver {
    * `creditBytes` is a window too, and not the client's own limit. The queue drops nothing that the client would take meanwhile.
    */
   readonly pendingCredit?: (() => number) | undefined;
+  /** For a consumer on another node that takes no leases: its node acknowledges each delivery as soon as it arrives. */
+  readonly isAckedOnArrival?: boolean | undefined;
   /** Consumers of higher priority are served first while they have credit. Default 0. */
   readonly priority?: number;
   /** Fails with `forbidden` if the queue has consumers, and locks others out while it exists. */

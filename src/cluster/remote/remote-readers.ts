@@ -71,6 +71,7 @@ export class RemoteConsumer implements Consumer, ConsumerListener {
       profile: { prefetch: request.profile?.prefetch ?? request.credit },
       isIntermediary: request.isIntermediary,
       selectorSource: request.selectorSource,
+      isAckedOnArrival: request.dispatchMode.kind === 'auto' || undefined,
       place: request.place,
       keepsEntries: request.early,
     };

@@ -25,6 +25,7 @@ export interface RemoteConsumeRequest extends Receiver {
   readonly rejoinsLast?: boolean | undefined;
   readonly perSubChannelMax: number;
   readonly selectorSource?: string | undefined;
+  readonly isAckedOnArrival?: boolean | undefined;
   readonly place?: ConsumerPlace | undefined;
   /** `ConsumeRequest.early`. Under that name, 0.6.0 would dispatch early without sending the entry. */
   readonly keepsEntries?: boolean | undefined;

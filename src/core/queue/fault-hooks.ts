@@ -2,7 +2,7 @@ import type { ChannelName } from '../channel-name.js';
 import type { OutgoingMessage } from '../message.js';
 import type {
   Delivery,
-  DispatchMode,
+  ConsumeRequest,
   LeaseToken,
   Receiver,
   SendOutcome,
@@ -13,7 +13,7 @@ import type { GroupedQueue, Queue } from './state/grouped-queue.js';
 /** The bodies to deliver, and the request that takes them. */
 export interface GrantContent {
   readonly bodies: readonly Uint8Array[];
-  readonly request: Receiver & { readonly dispatchMode: DispatchMode };
+  readonly request: Receiver & Pick<ConsumeRequest, 'dispatchMode' | 'isAckedOnArrival'>;
   /** Marks the leases. See `Receivers`. */
   readonly holder: number;
 }

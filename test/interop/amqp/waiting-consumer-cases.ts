@@ -76,6 +76,18 @@ export function waitingConsumerCases(ports: () => Ports): void {
       await expect.poll(() => got.length).toBe(BURST);
     });
 
+    it.each([
+      ['a length limit', { 'x-max-length': 2 }],
+      ['a TTL of 0', { 'x-message-ttl': 0 }],
+    ])('an ordered group with %s drops nothing that a no-ack consumer can take', async (_, table) => {
+      const { publisher, texts, consume, send } = await start(ports(), { ...ORDERED, ...table });
+      await consume({ noAck: true });
+      const sent = Array.from({ length: 8 }, (_, i) => String(i));
+      for (const text of sent) send(text, 1);
+      await publisher.waitForConfirms();
+      await expect.poll(texts).toEqual(sent);
+    });
+
     it('a queue with ordered groups and reject-publish refuses nothing of a burst', async () => {
       const { publisher, got, consume, send } = await start(ports(), { ...ORDERED, ...FULL });
       await consume();

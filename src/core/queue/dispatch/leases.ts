@@ -1,4 +1,5 @@
 import { afterJump, storedLeaseEnd } from '../../../base/clock.js';
+import { NumberMap } from '../../../base/number-map.js';
 import type { CoreContext } from '../../core-context.js';
 import type { GrantContent } from '../fault-hooks.js';
 import { MessageOut } from './delivery.js';
@@ -64,6 +65,8 @@ export class Leases {
       store.lease(queue, slot, now, leaseEndsAt);
       if (!auto) table.setHolder(slot, content.holder);
       if (forwardingNode !== undefined) setHolder(groupedQueue, slot, forwardingNode);
+      if (request.isAckedOnArrival === true && queue.isOrdered)
+        (groupedQueue.acksOnTheirWay ??= new NumberMap()).set(slot, true);
       const delivery = new MessageOut(queue, slot, table, source);
       out.push(delivery);
       if (reported !== undefined) reportDelivered(this.#core, delivery, slot, reported);

@@ -30,9 +30,9 @@ const TOO_MANY_EXPIRED = -2;
 
 /** Why a queue's rotation has no message for a receiver. */
 function stopOf(groupedQueue: GroupedQueue): Stop {
-  const { hasGroupKey, base, unsyncedAcks, reading, members } = groupedQueue;
+  const { hasGroupKey, base, unsyncedAcks, acksOnTheirWay, reading, members } = groupedQueue;
   if (hasGroupKey && base.ready > 0) return 'sorting';
-  if (unsyncedAcks > 0) return 'acknowledging';
+  if (unsyncedAcks > 0 || (acksOnTheirWay?.size ?? 0) > 0) return 'acknowledging';
   // A receive that takes no lease frees its groups as soon as it has their messages.
   return reading > 0 && members.size > 1 ? 'loading' : 'finished';
 }

@@ -252,6 +252,8 @@ export class GroupedQueue extends MeteredChannel {
   readonly inFlight = new NumberMap<number>();
   /** In a cluster: the nodes that hold its leases, by slot. What the leader gave to its own clients has none. */
   nodeHolders: NumberMap<LeaseHolder> | undefined;
+  /** The leases in ordered groups that another node acknowledges on arrival, by slot. Their groups do not wait for a client. */
+  acksOnTheirWay: NumberMap<true> | undefined;
   readonly delayed = new SlotList();
   /** How many of `delayed` are parked. */
   parked = 0;

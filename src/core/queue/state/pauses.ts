@@ -28,7 +28,7 @@ const PAUSES = {
   credit: 'bounded',
   /** A connection has to write out what it has: its window of bytes is used up, or the memory account allows it no more. */
   output: 'bounded',
-  /** An ordered group waits until an acknowledgement is durable. */
+  /** An ordered group waits until an acknowledgement is durable, or for one that another node sends by itself. */
   acknowledging: 'bounded',
   /** The journal is far behind. It accepts no messages meanwhile. */
   journal: 'exclusive',

@@ -454,12 +454,14 @@ export class QueueStore {
     } else if (state === State.inFlight) {
       groupedQueue.inFlight.delete(table.sequence(slot));
       groupedQueue.nodeHolders?.delete(slot);
+      groupedQueue.acksOnTheirWay?.delete(slot);
       queue.inFlight--;
       queue.lock?.leases.delete(table.sequence(slot));
       const at = queue.leased?.indexOf(table.sequence(slot)) ?? -1;
       if (at >= 0) queue.leased?.splice(at, 1);
       // Receives may be waiting for the number of leases to fall below their `inFlightMax`, or a consumer to take over.
-      if (groupedQueue.isHandingOver || (groupedQueue.ready > 0 && groupedQueue.waiters.size > 0))
+      const { isHandingOver, ready, waiters, pause } = groupedQueue;
+      if (isHandingOver || pause?.reason === 'acknowledging' || (ready > 0 && waiters.size > 0))
         this.touch(groupedQueue);
     } else {
       return;
