@@ -39,6 +39,8 @@ const EFFECTS = {
   restarted: 'counts-unless-last',
   /** A node or a leader of the cluster has stopped or failed during the lease. */
   interrupted: 'redelivers',
+  /** The consumer's channel or connection has closed after the broker, for a reason of its own, refused what may be the message's copy. */
+  refused: 'counts-unless-last',
 } as const satisfies Record<string, Effect | Record<Counting, Effect>>;
 
 export type LeaseEndCause = keyof typeof EFFECTS;

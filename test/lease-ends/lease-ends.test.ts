@@ -9,13 +9,13 @@ import { SCALE } from '../support/harness/switches.js';
 import { QUEUE_LIMITS } from './limits.js';
 import { SHARE_LIMIT } from './share-limit.js';
 import { countLeft, each, LEASE_MS, Trial } from './trial.js';
-import { WAYS, type Effect, type Place, type Way } from './ways.js';
+import { STORAGE_QUOTAS, WAYS, type Effect, type Place, type Way } from './ways.js';
 
 const LIMITS = [...QUEUE_LIMITS, SHARE_LIMIT];
 /** MQTT delivers a message until it is acknowledged. */
 const WITHOUT_LIMIT = ['mqtt'];
 
-const environment = { TEST_API_ENABLE: 'true' };
+const environment = { TEST_API_ENABLE: 'true', QUOTAS_STORAGE: JSON.stringify(STORAGE_QUOTAS) };
 const PLACES: Record<Place, () => Deployment> = {
   'one node': () => new SingleProcess({ environment }),
   'RabbitMQ 4.3': () =>

@@ -15,6 +15,11 @@ const REACH_MS = 700;
 /** Longer than a share session waits before it doubts that a response has reached its member. */
 const LATE_MS = 1_500;
 const WAIT_MS = 20_000;
+const QUEUE_AT_QUOTA = 'at-quota';
+const QUOTA_BYTES = 1_000;
+export const STORAGE_QUOTAS = [
+  { name: 'small', channels: [`amqp.default.${QUEUE_AT_QUOTA}`], bytes: QUOTA_BYTES },
+];
 
 export interface Scene {
   readonly deployment: Deployment;
@@ -54,6 +59,22 @@ function timeOut({ edge, trials }: Scene): Promise<void> {
     await client.channel.consume(name, (message) => (isCancelled ||= message === null), options);
     await until('the consumer timeout', () => isCancelled);
     await client.close();
+  });
+}
+
+/** The broker closes the channel of a consumer that publishes, without confirms, to a queue whose storage quota is used up. */
+async function publishAtQuota({ edge, trials }: Scene): Promise<void> {
+  const filler = await amqp.connect(edge);
+  await filler.channel.assertQueue(QUEUE_AT_QUOTA);
+  await filler.send(QUEUE_AT_QUOTA, [{ body: 'x'.repeat(2 * QUOTA_BYTES) }]);
+  await filler.close();
+  await each(trials, async ({ name }) => {
+    const client = await amqp.connect(edge);
+    let isClosed = false;
+    client.channel.on('close', () => (isClosed = true));
+    await client.channel.consume(name, () => client.channel.sendToQueue(QUEUE_AT_QUOTA, Buffer.from('copy')));
+    await until('the close of the channel', () => isClosed);
+    client.cut();
   });
 }
 
@@ -160,7 +181,7 @@ export const WAYS: readonly Way[] = [
         place,
         effect,
         appliesTo: ({ returns }) => returns === true,
-        end: holding((one) => one.giveBack()),
+        end: holding((one) => one.release()),
       },
       {
         cause: 'timed-out',
@@ -179,6 +200,14 @@ export const WAYS: readonly Way[] = [
     effect: 'does not count',
     appliesTo: ({ name }) => name === 'Service Bus session',
     end: holding((one) => one.close()),
+  },
+  {
+    cause: 'refused',
+    name: 'a close for a refused copy',
+    place: 'one node',
+    effect: 'counts unless it is the last',
+    appliesTo: ({ name }) => name === 'amqp',
+    end: publishAtQuota,
   },
   {
     cause: 'recalled',

@@ -2,17 +2,18 @@
  * The rule for relays, which every protocol that has it shares: an acknowledgement waits for the outcomes of its client's earlier publishes,
  * and does not remove its message if one that may have been the message's copy was refused (ADR-0100).
  */
-import { REFUSAL_CAUSES, type RefusalCause } from './refusal-causes.js';
+import { isBrokersDoing, REFUSAL_CAUSES, type RefusalCause } from './refusal-causes.js';
 
 /**
  * The outcomes that let an original go.
  *
  * - `unroutable`: it has no receiver, and its protocol drops it without an error.
+ * - `overflow`: its queue is full, and its client has asked for no answer. RabbitMQ drops it silently, and correct programs rely on that.
  * - `in-transaction`: the commit decides about it, together with the transaction's acknowledgements.
  * - `repeat`: the outcome of an earlier publish with its identifier counts.
  * - `withdrawn`: its client has aborted it.
  */
-export type Acceptance = 'stored' | 'unroutable' | 'in-transaction' | 'repeat' | 'withdrawn';
+export type Acceptance = 'stored' | 'unroutable' | 'overflow' | 'in-transaction' | 'repeat' | 'withdrawn';
 
 /** The two ways in which a client removes a message from its queue. */
 export type Removal = 'ack' | 'reject';
@@ -41,6 +42,8 @@ export interface Refusal {
 export class RecordedPublish {
   /** Whether its client would get a negative answer for this publish alone, and could go on. */
   readonly expectsAnswer: boolean;
+  /** Set if a full queue's refusal would end its client's connection, instead of dropping it silently. */
+  isRefusalFatal = false;
   readonly #number: number;
   readonly #group: Group;
   #onOutcome: OnOutcome | undefined;
@@ -76,6 +79,8 @@ export class PublishLedger {
   #lastRefused = 0;
   /** The same, among the refusals without an answer. */
   #lastUnanswered = 0;
+  /** The number of the last publish that the broker has refused for a reason of its own. */
+  #lastRefusedByBroker = 0;
   readonly #isBetweenSlices: () => boolean;
 
   /** `isBetweenSlices` says whether a part of the last read from the socket still waits for its time slice. */
@@ -123,7 +128,22 @@ export class PublishLedger {
     else group.waiters.push((lastRefused) => decide(Math.max(known, lastRefused) > publishesBefore));
   }
 
+  /** Notes a refusal that has no outcome yet, or that of a commit. Call it before the refusal closes anything. */
+  noteRefusal(cause: RefusalCause): void {
+    if (isBrokersDoing(cause)) this.#lastRefusedByBroker = this.count;
+  }
+
+  /**
+   * Whether the broker has refused, for a reason of its own, a publish that may be the copy of this message. The last publish before the
+   * delivery counts too, because the requeued original can come again before the refusal has closed the connection.
+   */
+  hasKeptFromRelaying(publishesBefore: number): boolean {
+    return this.#lastRefusedByBroker >= Math.max(publishesBefore, 1);
+  }
+
   readonly #onOutcome: OnOutcome = (group, number, refusal) => {
+    if (refusal !== undefined && isBrokersDoing(refusal.cause))
+      this.#lastRefusedByBroker = Math.max(this.#lastRefusedByBroker, number);
     const effect = refusal?.isAnswered === true ? REFUSAL_CAUSES[refusal.cause] : 'keeps';
     if (refusal === undefined || effect === 'left-to-client') this.#close(group, 0);
     else if (effect === 'keeps-until-answered') this.#closeAfterInput(group, number);

@@ -29,6 +29,11 @@ export const REFUSAL_CAUSES = {
 
 export type RefusalCause = keyof typeof REFUSAL_CAUSES;
 
+/** Whether the broker has refused for a reason of its own. The end of a link is only the consequence of something else. */
+export function isBrokersDoing(cause: RefusalCause): boolean {
+  return REFUSAL_CAUSES[cause] === 'keeps' && cause !== 'link-ended';
+}
+
 const CAUSE_OF_KIND: Readonly<Record<ErrorKind, RefusalCause>> = {
   'not-found': 'missing-target',
   'already-exists': 'invalid-message',

@@ -10,7 +10,7 @@ import { sessionChannel } from '../../../src/connectors/mqtt/topics/names.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
 import { RecordedPublish } from '../../../src/transport/publishes/publish-ledger.js';
-import { REFUSAL_CAUSES } from '../../../src/transport/publishes/refusal-causes.js';
+import { isBrokersDoing, REFUSAL_CAUSES } from '../../../src/transport/publishes/refusal-causes.js';
 import { amqp } from '../../rig/clients/amqp.js';
 import type { Endpoint } from '../../rig/clients/client.js';
 import { MqttConnection } from '../../rig/clients/mqtt-connection.js';
@@ -92,7 +92,11 @@ async function prepare(stage: Stage, refusal: Refusal, relay: Relay, mqtt: MqttC
   const source = `source-${index}`;
   const target = stage.targets[index]!;
   const { channel } = stage.admin;
-  await channel.assertQueue(source);
+  // A refusal that is the broker's own doing must not use up the original's only delivery.
+  const hasLimit = refusal.causes.some(isBrokersDoing);
+  await channel.assertQueue(source, {
+    arguments: hasLimit ? { 'x-queue-type': 'quorum', 'x-delivery-limit': 0 } : {},
+  });
   await channel.assertQueue(target, { arguments: refusal.queueArguments });
   await channel.assertExchange(target, 'direct');
   for (const exchange of [target, 'amq.topic']) await channel.bindQueue(target, exchange, target);

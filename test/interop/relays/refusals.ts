@@ -69,6 +69,9 @@ const untilAnswered =
   (relay: Relay, timing: Timing): Expectation =>
     isAnswered(relay) && timing === 'after a round trip' ? 'left-to-client' : 'kept';
 
+/** The others get an answer and go on, or have asked for none. */
+const endsAtFullQueue = ({ name }: Relay): boolean => /transaction$|receipts$|^MQTT 3/.test(name);
+
 const isUnsettledAmqp10 = ({ name }: Relay): boolean => name.startsWith('AMQP 1.0, unsettled');
 
 export const REFUSALS: readonly Refusal[] = [
@@ -124,7 +127,7 @@ export const REFUSALS: readonly Refusal[] = [
     name: 'a full queue',
     causes: ['queue-full'],
     queueArguments: { 'x-max-length': 0, 'x-overflow': 'reject-publish' },
-    expected: unlessAnswered,
+    expected: (relay) => (endsAtFullQueue(relay) ? 'kept' : 'left-to-client'),
   },
   {
     name: 'a deleted queue',

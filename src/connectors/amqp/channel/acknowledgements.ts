@@ -161,7 +161,9 @@ export class Acknowledgements {
       return;
     }
     const { queue, consumer } = unacked;
-    const nack = requeueOf(host.config, unacked, how);
+    const isRefused =
+      how === 'disconnected' && this.#channel.ledger.hasKeptFromRelaying(unacked.publishesBefore);
+    const nack = requeueOf(host.config, unacked, isRefused ? 'refused' : how);
     host.settle(unacked, isAsked && isQuorumWithoutLimit(queue) ? { ...nack, to: 'tail' } : nack);
     if (consumer !== undefined) host.requeuedBy(consumer);
   }

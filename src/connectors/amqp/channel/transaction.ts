@@ -1,3 +1,4 @@
+import type { PublishLedger } from '../../../transport/publishes/publish-ledger.js';
 import type { Holder } from '../../../base/memory/holder.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import { AMQP_LIMITS } from '../config.js';
@@ -39,6 +40,8 @@ export interface Commit {
   readonly messages: readonly OutgoingMessage[];
   readonly events: readonly OutgoingMessage[];
   readonly acks: readonly LeaseToken[];
+  /** That of its channel. */
+  readonly ledger: PublishLedger;
 }
 
 interface Held {

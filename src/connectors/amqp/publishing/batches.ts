@@ -2,7 +2,7 @@ import { realTime, type Timer } from '../../../base/clock.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError, isOutage } from '../../../core/errors.js';
 import type { OutgoingMessage } from '../../../core/message.js';
-import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
+import type { SendOutcome } from '../../../core/queue-types.js';
 import type { PublishGroup } from '../channel/pending-publishes.js';
 import type { SessionBroker } from '../channel/host.js';
 import { AMQP_LIMITS } from '../config.js';
@@ -47,11 +47,10 @@ class Batch {
   isFinished = false;
   /** Makes it a transaction: its messages and these acknowledgements are stored atomically. */
   commit:
-    | {
-        readonly acks: readonly LeaseToken[];
+    | (Pick<Commit, 'acks' | 'ledger'> & {
         readonly done: (isStored: boolean) => void;
         readonly fail: (error: BrokerError) => void;
-      }
+      })
     | undefined;
 }
 
@@ -141,13 +140,13 @@ export class Batches {
   }
 
   /** Stores a transaction after all earlier publishes. Rejects if its leader or one of its leases is gone. */
-  commit({ messages, events, acks }: Commit): Promise<boolean> {
+  commit({ messages, events, acks, ledger }: Commit): Promise<boolean> {
     this.flush();
     return new Promise((done, fail) => {
       const batch = new Batch();
       batch.messages.push(...messages);
       batch.events.push(...events);
-      batch.commit = { acks, done, fail };
+      batch.commit = { acks, ledger, done, fail };
       if (this.#held.length > 0) this.#held.push(batch);
       else this.#send(batch);
     });
@@ -276,6 +275,9 @@ export class Batches {
   }
 
   #onRefused(batch: Batch, error: BrokerError): void {
+    const cause = refusalCauseOf(error);
+    for (const { channel } of batch.publishes) channel.ledger.noteRefusal(cause);
+    batch.commit?.ledger.noteRefusal(cause);
     // A commit waits for room. It has already waited for a leader, and must not be repeated if its outcome is unknown.
     const endsCommit =
       batch.commit !== undefined &&
@@ -286,7 +288,7 @@ export class Batches {
       this.#reportRefused([...batch.messages, ...batch.events], error);
       if (error.kind === 'lease-lost' || (endsCommit && isOutage(error))) batch.commit?.fail(error);
       else if (error.kind !== 'draining') this.#host.onFailure(error);
-      this.#discard(batch, refusalCauseOf(error));
+      this.#discard(batch, cause);
       return;
     }
     if (!this.#held.includes(batch)) this.#hold(batch, error.message);

@@ -63,10 +63,12 @@ export class PendingPublish {
   recordOutcome(): void {
     const { recorded, queues, orphans, reached, content } = this;
     const copies = queues.length - (orphans?.length ?? 0) - this.#fullQueues + (reached?.length ?? 0);
-    const isAnswered = recorded.expectsAnswer;
+    const isReported = recorded.expectsAnswer || recorded.isRefusalFatal;
     if (this.#refusal !== undefined) recorded.refuse(this.#refusal);
     else if (copies > 0) recorded.accept('stored');
-    else if (this.#fullQueues > 0) recorded.refuse({ cause: 'queue-full', isAnswered });
+    else if (this.#fullQueues > 0 && !isReported) recorded.accept('overflow');
+    else if (this.#fullQueues > 0)
+      recorded.refuse({ cause: 'queue-full', isAnswered: recorded.expectsAnswer });
     else if (content.publish.isOverQueueLink === true)
       recorded.refuse({ cause: 'missing-target', isAnswered: false });
     else recorded.accept('unroutable');

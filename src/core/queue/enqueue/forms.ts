@@ -103,7 +103,10 @@ const MOVE: Rules = {
   alarm: ADMITTED,
   flood: ADMITTED,
   largeHolder: ADMITTED,
-  quota: ADMITTED,
+  quota: instead(
+    'skip',
+    'Dead letters are stored at a quota, and an operator must be able to bring them back.',
+  ),
   room: instead(
     'skip',
     'A settlement cannot fail for one message. A caller that can wait reads `QueueStats.load`.',

@@ -70,6 +70,7 @@ async function commit(
       messages: messagesOf(publishes, false),
       events: messagesOf(publishes, true),
       acks,
+      ledger: channel.ledger,
     });
   } catch (caught) {
     channel.acknowledgements.restore(settlements);

@@ -107,6 +107,7 @@ function publish(
   // Without a receipt, only the message's trace shows that a queue refused it, as with an AMQP publish without confirms.
   if (receipt === undefined) session.sends.publish(recorded, message);
   else {
+    recorded.isRefusalFatal = true;
     session.sends.publish(recorded, message, (outcome) => {
       if (outcome === 'refused') parts.onError(new ReplyError(506, NOT_STORED), receipt);
       else parts.output.receipt(receipt);
