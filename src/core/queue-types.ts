@@ -397,8 +397,15 @@ export type Settlement =
   | { readonly kind: 'reject' }
   /** The lease ends `leaseMs` from now. */
   | { readonly kind: 'extend'; readonly leaseMs: number }
-  /** Move to another queue atomically. The receive count starts again. */
-  | { readonly kind: 'move'; readonly channel: ChannelName };
+  /**
+   * Move to another queue atomically. The receive count starts again. `priorities` has the messages' own, by sequence. Without one, a
+   * message keeps the priority that it had in its queue.
+   */
+  | {
+      readonly kind: 'move';
+      readonly channel: ChannelName;
+      readonly priorities?: Readonly<Record<number, number>>;
+    };
 
 /** What a settlement means, where that is more than its kind says. It goes into the settlement's message events. */
 export type SettleReport = SettleDetails & (Removal | { readonly event?: undefined });

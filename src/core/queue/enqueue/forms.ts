@@ -105,7 +105,7 @@ const MOVE: Rules = {
   largeHolder: ADMITTED,
   quota: instead(
     'skip',
-    'Dead letters are stored at a quota, and an operator must be able to bring them back.',
+    'Dead letters are stored at a quota, and an operator must be able to bring messages back.',
   ),
   room: instead(
     'skip',

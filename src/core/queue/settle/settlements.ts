@@ -240,6 +240,7 @@ export class Settlements {
           const queue = store.queueOf(slot);
           const order = {
             target: settlement.channel,
+            priority: settlement.priorities?.[store.table.sequence(slot)],
             reRoutedFrom: queue.name,
             keepExpiry: true,
             keepLimit: true,

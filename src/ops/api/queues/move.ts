@@ -53,7 +53,7 @@ export async function moveToQueue({ client, senderId, from, max }: Move, to: Cha
         `Cannot move more messages, so they are still in '${from}': ${noRoomText(to)}`,
       );
     await release(broker, leased.slice(tokens.length));
-    const settlement = { kind: 'move', channel: to } as const;
+    const settlement = { kind: 'move', channel: to, priorities: prioritiesOf(tokens) } as const;
     const report = { reason: MOVE_REASON, client: senderId };
     const { refused } = await broker.settle({ tokens, settlement, durable: true, report });
     return tokens.length - refused.length;
@@ -61,6 +61,12 @@ export async function moveToQueue({ client, senderId, from, max }: Move, to: Cha
     await release(broker, leased);
     throw error;
   }
+}
+
+/** The source may have no priorities, as a dead-letter queue often has not. */
+function prioritiesOf(deliveries: readonly Delivery[]): Record<number, number> {
+  const ranked = deliveries.filter(({ message }) => message.priority > 0);
+  return Object.fromEntries(ranked.map(({ sequence, message }) => [sequence, message.priority]));
 }
 
 /** Publishes the messages and then removes them from the queue. A crash in between duplicates them and loses none. */

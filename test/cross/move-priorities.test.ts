@@ -1,0 +1,23 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { amqp } from '../rig/clients/amqp.js';
+import { useServer } from '../support/broker/server.js';
+import { AdminApi } from '../support/clients/admin-api.js';
+
+const server = useServer({ connectors: ['amqp'] });
+
+it('ranks a moved message by its own priority, although its source has no priorities', async () => {
+  const client = await amqp.connect({ port: (listener) => server().address(listener).port });
+  onTestFinished(() => client.close());
+  const { publisher } = client;
+  await publisher.assertQueue('plain');
+  await publisher.assertQueue('ranked', { maxPriority: 9 });
+  for (const priority of [1, 9, undefined, 3])
+    publisher.sendToQueue('plain', Buffer.from(String(priority ?? 'none')), { priority });
+  await publisher.waitForConfirms();
+
+  await new AdminApi(server()).call('POST', 'queues/amqp.default.plain/move', { to: 'amqp.default.ranked' });
+  const bodies: string[] = [];
+  for (let message; (message = await publisher.get('ranked', { noAck: true }));)
+    bodies.push(message.content.toString());
+  expect(bodies).toEqual(['9', '3', '1', 'none']);
+});
