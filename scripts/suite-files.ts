@@ -58,6 +58,7 @@ export const HEAVY = files([
   'system/examples/examples',
   'system/kits/{dotnet,kits,spring-boot}',
   'system/nats/{health,limits,permissions,slow,storage,wait}',
+  'system/store/going-back',
   'system/shells/completion',
   'system/{browser,cluster}/new-connector.mocked',
 ]);

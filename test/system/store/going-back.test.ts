@@ -1,15 +1,16 @@
 import { join } from 'node:path';
 import { describe, it, onTestFinished } from 'vitest';
-import { builtRelease, RELEASE } from '../../../scripts/build-release.js';
+import { builtRelease, RELEASE_BEFORE_SHARE_GROUPS } from '../../../scripts/build-release.js';
 import { spawnBroker } from '../../support/broker/process.js';
 import { persistent, RawMqtt } from '../../support/clients/mqtt-wire.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 
-const release = builtRelease(RELEASE);
+/** 0.6.0 does not know that a worker can hold a message of a subscription that it has left. */
+const release = builtRelease(RELEASE_BEFORE_SHARE_GROUPS);
 const SHARED = '$share/g/jobs';
 
 describe.skipIf(release === undefined)('the message that an unsubscribed MQTT worker holds', () => {
-  /** Leaves such a message in a store, and starts the previous release on it. */
+  /** Leaves such a message in a store, and starts 0.6.0 on it. */
   async function goBack() {
     const folder = temporaryFolder();
     onTestFinished(() => folder.remove());
@@ -29,7 +30,7 @@ describe.skipIf(release === undefined)('the message that an unsubscribed MQTT wo
     return { start, ...(await start({ main: join(release!, 'dist/app/main.js') })) };
   }
 
-  it('goes to the next member in the previous release', async () => {
+  it('goes to the next member in 0.6.0', async () => {
     const { broker, worker } = await goBack();
     await worker.subscribe(SHARED, { qos: 1 });
     await (await RawMqtt.open(broker.port('mqtt'))).publish('jobs', 'later');
