@@ -128,15 +128,8 @@ export class ClusterNode {
     const numbersCalls = (): boolean =>
       access.catalog.registry.get(STORE_FEATURE_KIND, NUMBERED_CALLS) !== undefined;
     const isStopping = (): boolean => this.broker.isStopping;
-    const holders = new HolderChecks(parts.bus);
-    const shared = {
-      ...parts,
-      clock: parts.clusterClock,
-      waitMs: this.#waitMs,
-      isStopping,
-      numbersCalls,
-      holders,
-    };
+    const timing = { clock: parts.clusterClock, waitMs: this.#waitMs };
+    const shared = { ...parts, ...timing, isStopping, numbersCalls, holders: new HolderChecks(parts.bus) };
     const links = new Links(shared);
     this.#links = links;
     const { own } = this;

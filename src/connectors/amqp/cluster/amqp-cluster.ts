@@ -214,7 +214,7 @@ export class AmqpCluster {
     const checked = placement.current()?.then(check) ?? check();
     if (limits.isEmpty) return checked;
     return Promise.resolve(checked).then(async (identity) => {
-      const isConnection = identity !== undefined && identity.origin?.protocol !== 'amqp-management';
+      const isConnection = identity !== undefined && identity.origin.protocol !== 'amqp-management';
       if (isConnection && limits.limitsConnections(identity.user)) await this.reports.refresh();
       return identity;
     });
