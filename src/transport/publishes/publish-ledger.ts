@@ -116,6 +116,11 @@ export class PublishLedger {
     }
   }
 
+  /** True if `checkRemoval` would allow any removal at once. It saves the callback for most acknowledgements. */
+  isClearAfter(publishesBefore: number): boolean {
+    return this.#groups.length === 0 && this.#lastRefused <= publishesBefore;
+  }
+
   /**
    * Calls `decide` as soon as all publishes so far have their outcomes, which may be at once. `publishesBefore` is the `count` at the
    * message's delivery. If `mustKeep` is true, the caller requeues the message. A rejection that follows the answer to a refused publish

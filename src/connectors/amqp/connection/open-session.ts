@@ -142,6 +142,11 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
   }
 
   remove(token: DeliveredToken, how: Removal, ledger: PublishLedger): void {
+    if (ledger.isClearAfter(token.publishesBefore)) this.#settlements.add(token, how);
+    else this.#removeBehindPublishes(token, how, ledger);
+  }
+
+  #removeBehindPublishes(token: DeliveredToken, how: Removal, ledger: PublishLedger): void {
     let hasWaited = false;
     this.whenRemovable(token, how, ledger, () => {
       this.#settlements.add(token, how);
