@@ -3,7 +3,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { builtModules } from './scripts/built-modules.js';
 import { memoryFolder } from './scripts/memory-folder.js';
 import { HEAVY, SLOW_CLIENTS, SLOW_UNITS } from './scripts/suite-files.js';
-import { LATE_OPTIMIZATION } from './test/support/harness/optimizer.js';
+import { LARGE_YOUNG_GENERATION, LATE_OPTIMIZATION } from './test/support/harness/optimizer.js';
 import { scaledTimeout } from './test/support/harness/switches.js';
 
 /*
@@ -59,9 +59,6 @@ const SERVERS = [
 ];
 const TUTORIAL = 'test/manual/tutorial.test.ts';
 const CLUSTER_FAULTS = 'test/fault/cluster/**/*.test.ts';
-
-/** Simulations allocate much that is soon garbage. */
-const LARGE_YOUNG_GENERATION = ['--min-semi-space-size=64', '--max-semi-space-size=64'];
 
 /** Small files that take long, the longest first. */
 const LONG = [

@@ -8,6 +8,7 @@ const GROUPS = {
     kills: 'test/fault/run.ts',
     cluster: 'test/fault/cluster/run.ts',
     kafka: 'test/fault/kafka/run.ts',
+    simulation: 'test/simulation/run.ts',
     'aws-fuzz': 'test/interop/aws/fuzz-run.ts',
   },
   generate: {

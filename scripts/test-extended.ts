@@ -56,7 +56,7 @@ function runSeeded(files: readonly string[], seed: string): Promise<Counts> {
 /** Each takes about a minute or less. */
 const SEARCHES: Readonly<Record<string, (seed: string) => Promise<Counts>>> = {
   explorer: (seed) => runScript('../test/explorer/run.ts', ['--seed', seed, '--minutes', '1']),
-  simulations: (seed) => runSeeded(['simulation/seeds-', 'partitioned/seeds', 'partitioned/amqp/'], seed),
+  simulations: (seed) => runScript('../test/simulation/run.ts', ['--seed', seed, '--minutes', '1']),
   amqp: (seed) => compare('amqp', seed),
   mqtt: (seed) => compare('mqtt', seed),
   kafka: (seed) => compare('kafka', seed),

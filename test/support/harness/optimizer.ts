@@ -11,3 +11,6 @@ export const LATE_OPTIMIZATION =
 export function inheritedFlags(): string[] {
   return LATE_OPTIMIZATION.filter((flag) => process.execArgv.includes(flag));
 }
+
+/** Simulations allocate much that is soon garbage. */
+export const LARGE_YOUNG_GENERATION = ['--min-semi-space-size=64', '--max-semi-space-size=64'];
