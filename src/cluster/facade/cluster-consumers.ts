@@ -88,15 +88,17 @@ export class ClusterConsumers {
     { partition }: ChannelRecord,
     leader: Member | undefined,
   ): ConsumeRequest {
-    if (request.isIntermediary === true) return { ...request, early: false };
     const { holdings } = this.#parts;
+    const isIntermediary = request.isIntermediary === true;
     return {
       ...request,
+      ...(isIntermediary && { early: false }),
       onDeliveries: (deliveries, bytes) => {
         const [first] = deliveries;
         if (first !== undefined && bytes !== undefined)
           holdings.keepEntry(partition, { queue: first.channel, bytes });
-        holdings.received(deliveries, leader !== undefined || bytes !== undefined);
+        if (isIntermediary) holdings.noteReissued(deliveries);
+        else holdings.received(deliveries, leader !== undefined || bytes !== undefined);
         request.onDeliveries(deliveries);
       },
     };

@@ -104,6 +104,58 @@ it.each([true, false])(
   },
 );
 
+describe('a lease that a new leader grants with the token of a lost one', () => {
+  const NACK = { kind: 'nack', cause: 'failed', to: 'head' } as const;
+
+  /** The crashed leader has not stored the delivery, and the next one has given this node up. */
+  async function loseLease() {
+    const world = await start();
+    const { gateway, successor, clock, faults, get, crash } = world;
+    faults.holdCommits = true;
+    const lost = await get();
+    gateway.bus.isIsolated = true;
+    gateway.bus.cut();
+    crash();
+    await vi.waitUntil(() => successor.node.own.get(1), PATIENTLY);
+    await passTime(clock, WAIT_MS / 2, 100);
+    return { ...world, lost, reconnect: () => (gateway.bus.isIsolated = false) };
+  }
+
+  const request = { channel, max: 1, waitMs: 0, dispatchMode: { kind: 'lease', leaseMs: 0 } } as const;
+
+  it('can be requeued if it arrives before the answer to the claim', async () => {
+    const { broker, gateway, successor, lost, reconnect } = await loseLease();
+    const own = successor.node.own.get(1)!;
+    const reclaim = own.reclaim.bind(own);
+    const receiving = broker.receive(request);
+    vi.spyOn(own, 'reclaim').mockImplementationOnce((...call) => reclaim(...call).finally(() => receiving));
+    reconnect();
+    const tokens = await receiving;
+    expect(tokens).toMatchObject([{ sequence: lost[0]!.sequence, attempt: lost[0]!.attempt }]);
+    await gateway.node.broker.holdings.confirm(1);
+    expect(await broker.settle({ tokens, settlement: NACK })).toEqual({ refused: [] });
+  });
+
+  it('can be requeued if it arrives before the refusal of the lost one', async () => {
+    const { broker, gateway, lost, reconnect } = await loseLease();
+    const { holdings } = gateway.node.broker;
+    reconnect();
+    await holdings.confirm(1);
+    const receiving = broker.receive(request);
+    const refusal = receiving.then(() => ({ refused: [0] }));
+    await holdings.settling({ tokens: lost, settlement: NACK }, refusal);
+    expect(await broker.settle({ tokens: await receiving, settlement: NACK })).toEqual({ refused: [] });
+  });
+
+  it('can be requeued by a background worker', async () => {
+    const { broker, gateway, reconnect } = await loseLease();
+    reconnect();
+    await gateway.node.broker.holdings.confirm(1);
+    const tokens = await broker.receive({ ...request, isIntermediary: true });
+    expect(await broker.settle({ tokens, settlement: NACK })).toEqual({ refused: [] });
+  });
+});
+
 it.each<[string, (world: World) => Promise<unknown>]>([
   [
     'a requeue',

@@ -84,8 +84,17 @@ export class Holdings {
     this.#remember({ name: entry.queue, partition }, { entry });
   }
 
+  /** Notes the tokens that this node has had before. Call it in place of `received` for background work, whose leases are not kept. */
+  noteReissued(deliveries: readonly Delivery[]): void {
+    const [first] = deliveries;
+    const held = first && this.#queues.size > 0 ? this.#queueOf(first.channel)?.attempts : undefined;
+    for (const one of deliveries)
+      if (held?.get(one.sequence) === one.attempt || this.#lost.has(one)) this.#lost.noteReissued(one);
+  }
+
   /** Call before a client gets these deliveries, which are of one queue. Unless they are remote or early, only leases without a deadline are kept. */
   received(deliveries: readonly Delivery[], isRemoteOrEarly: boolean, lock?: GroupLock): void {
+    this.noteReissued(deliveries);
     const [first] = deliveries;
     const queue =
       first && (isRemoteOrEarly || first.leaseEndsAt === 0) ? this.#queueOf(first.channel) : undefined;
@@ -104,7 +113,8 @@ export class Holdings {
 
   /** After a crash, another node can get the token of a lease that this one has lost. No delivery has attempt 0, so it is refused. */
   withoutLost(request: SettleRequest): SettleRequest {
-    const isLost = (token: LeaseToken): boolean => this.#lost.has(token) && !this.#holds(token);
+    const isLost = (token: LeaseToken): boolean =>
+      this.#lost.has(token) && !this.#holds(token) && !this.#lost.isReissued(token, 0);
     if (request.settlement.kind !== 'nack' || !request.tokens.some(isLost)) return request;
     return { ...request, tokens: request.tokens.map((one) => (isLost(one) ? { ...one, attempt: 0 } : one)) };
   }
@@ -117,6 +127,7 @@ export class Holdings {
     const { tokens, settlement, durable = false } = request;
     if (settlement.kind === 'extend' && !(settlement.leaseMs > 0)) return answer;
     const claims = this.#claimCount;
+    const { reissues } = this.#lost;
     const onAnswer = (result: SettleResult): SettleResult => {
       const refused = result.refused.length === 0 ? undefined : new Set(result.refused);
       const applied = refused === undefined ? tokens : tokens.filter((_, i) => !refused.has(i));
@@ -139,7 +150,7 @@ export class Holdings {
     await Promise.all(
       refused.flatMap(({ channel }) => this.#claims[this.#queueOf(channel)?.partition ?? -1] ?? []),
     );
-    this.#forget(refused);
+    this.#forgetEnded(refused, reissues);
     if (settlement.kind !== 'nack') this.#lost.check(refused);
     return result;
   }
@@ -209,6 +220,11 @@ export class Holdings {
     return forgotten;
   }
 
+  /** Stops tracking leases that a leader has reported as ended. A lease that has arrived `since` with the same token is another one, and stays. */
+  #forgetEnded(tokens: readonly LeaseToken[], since: number): void {
+    this.#forget(tokens.filter((token) => !this.#lost.isReissued(token, since)));
+  }
+
   #whileEnding<T>(answer: Promise<T>): Promise<T> {
     if (this.#queues.size === 0) return answer;
     const end = (): void => void this.#ending.delete(answer);
@@ -250,9 +266,10 @@ export class Holdings {
   #claimAt(number: number, partition: Partition): void {
     this.#claimCount++;
     const claim = this.#claimOf(number);
+    const { reissues } = this.#lost;
     for (const one of this.#unconfirmed.get(number) ?? []) one.isApplied = false;
     this.#claims[number] = partition.reclaim(claim).then(
-      (answer) => answer && this.#findLost(number, claim, answer),
+      (answer) => answer && this.#findLost(number, claim, answer, reissues),
       () => undefined,
     );
     // Even if this node holds nothing, the leader keeps what was on its way until the next claim.
@@ -278,21 +295,26 @@ export class Holdings {
    * A lease may have ended by one of this node's own calls whose answer is still due. Only with numbers does that answer say so.
    * Without them, it counts as lost if this node's term has ended, because a former leader will then have given it up.
    */
-  async #findLost(partition: number, { settled }: Claim, { isLate, ended }: ClaimAnswer): Promise<void> {
+  async #findLost(
+    partition: number,
+    { settled }: Claim,
+    { isLate, ended }: ClaimAnswer,
+    since: number,
+  ): Promise<void> {
     const { term } = this.#parts.coordinator.leaseTerm;
     const wasAway = term !== (this.#terms[partition] ?? term);
     this.#terms[partition] = term;
     // Even if this claim is in time, a leader in between may have requeued what the settlements were for.
     const undone = isLate || wasAway ? settled.flatMap(({ tokens }) => tokens) : [];
     if (isLate) {
-      this.#forget(ended);
-      this.#lost.add(partition, [...ended, ...undone]);
+      this.#forgetEnded(ended, since);
+      this.#lost.add(partition, [...ended, ...undone], since);
     } else if (wasAway || (ended.length > 0 && this.#parts.numbersCalls())) {
       for (const token of ended) if (this.#holds(token)) this.#lost.suspect(token);
       await Promise.allSettled(this.#ending);
       const lost = ended.filter((token) => this.#lost.endSuspicion(token));
-      this.#forget(lost);
-      this.#lost.add(partition, [...lost, ...undone]);
+      this.#forgetEnded(lost, since);
+      this.#lost.add(partition, [...lost, ...undone], since);
     }
   }
 

@@ -25,9 +25,28 @@ export class LostLeases {
   readonly #parts: LostLeasesParts;
   readonly #keys = new LinkedMap<string, true>();
   readonly #suspected = new Set<string>();
+  /** The tokens that this node has received again, each with the value of `reissues` at that time. */
+  readonly #reissued = new LinkedMap<string, number>();
+  #reissues = 0;
 
   constructor(parts: LostLeasesParts) {
     this.#parts = parts;
+  }
+
+  /** Increases with every `noteReissued`. Read it before a call, and pass it on with that call's answer. */
+  get reissues(): number {
+    return this.#reissues;
+  }
+
+  /** A new leader has granted this node a lease with the token of an earlier one, which its journal lacks. */
+  noteReissued(token: LeaseToken): void {
+    this.#reissued.set(this.#keyOf(token), ++this.#reissues);
+    this.#reissued.trim(LOST_LEASES_MAX);
+  }
+
+  /** Whether the token names a lease that arrived after `reissues` had the value `since`. */
+  isReissued(token: LeaseToken, since: number): boolean {
+    return this.#reissues > since && (this.#reissued.get(this.#keyOf(token)) ?? 0) > since;
   }
 
   /** The lease has ended. It is lost unless an answer that is still due shows that this node has ended it. */
@@ -40,9 +59,13 @@ export class LostLeases {
     return this.#suspected.size > 0 && this.#suspected.delete(this.#keyOf(token));
   }
 
-  add(partition: number, tokens: readonly LeaseToken[]): void {
+  /** `since` is the value of `reissues` at the claim whose answer names these leases. */
+  add(partition: number, tokens: readonly LeaseToken[], since: number): void {
     if (tokens.length === 0) return;
-    for (const token of tokens) this.#keys.set(this.#keyOf(token), true);
+    for (const token of tokens) {
+      this.#keys.set(this.#keyOf(token), true);
+      if (!this.isReissued(token, since)) this.#reissued.delete(this.#keyOf(token));
+    }
     this.#keys.trim(LOST_LEASES_MAX);
     const queues = new Set(tokens.map(({ channel }) => channel));
     this.#parts.log.warn(
