@@ -183,6 +183,8 @@ export class CatalogFollower {
     this.#parts.log.warn(
       "This node has missed a change of definitions, and serves again when it reaches the controller's leader",
     );
+    // The stream may have broken at the other end, and an idle one is probed only every few seconds.
+    if (this.#connection?.hasClaimed === true) this.#connection.stream.abort();
     this.#askLater();
   }
 

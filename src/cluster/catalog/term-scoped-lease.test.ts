@@ -56,6 +56,14 @@ describe('a change of the catalog', { timeout: 60_000 }, () => {
     expect(gateway.broker.registry.get('k', 'x')?.value).toBe(1);
   });
 
+  it('reaches a node whose stream has broken unnoticed as soon as its lease is revoked', async () => {
+    const [first, , gateway] = await threeNodes();
+    gateway.bus.breakSilently();
+    await first.broker.change(PUT);
+    await expect.poll(() => gateway.node.access.isCurrent, PATIENTLY).toBe(true);
+    expect(gateway.broker.registry.get('k', 'x')?.value).toBe(1);
+  });
+
   it('for the lease of a new node passes a memory alarm that refuses other records', async () => {
     cluster = new MemoryCluster({ partitions: 2, limitsOf: () => ({ memoryBytesMax: 1 }) });
     const { broker } = await cluster.join();

@@ -73,6 +73,11 @@ export class MemoryStream implements BusStream {
     this.#other.#die();
   }
 
+  /** The other end fails, and this one is not told. */
+  abortPeer(): void {
+    this.#other.#die();
+  }
+
   get aborted(): boolean {
     return this.#isDead;
   }
@@ -141,6 +146,11 @@ export class MemoryBus implements Bus {
   cut(): void {
     for (const stream of this.#streams) stream.abort();
     this.#streams.clear();
+  }
+
+  /** Like `cut`, but only the other members notice. */
+  breakSilently(): void {
+    for (const stream of this.#streams) stream.abortPeer();
   }
 
   handlersOf(service: string): BusHandlers | undefined {
