@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Rig, times, type Member } from '../../../test/support/cluster/coordinator-rig.js';
+import { SimulatedBucketClient } from '../../../test/support/simulated/bucket.js';
 import { leadershipKey } from './bucket.js';
 
 describe('a leadership', () => {
@@ -227,4 +228,15 @@ describe.each([2, -2])('a member that watches a replica whose revisions are off 
     await rig.pass(times.leaseMs);
     expect(await rig.acquire(other)).toBeDefined();
   });
+});
+
+it('lets a starting node lead only when it knows the other members', async () => {
+  const rig = new Rig();
+  await rig.member('one');
+  const watch = vi.spyOn(SimulatedBucketClient.prototype, 'watch').mockRejectedValue(new Error('timeout'));
+  const two = await rig.member('two');
+  await expect(rig.acquire(two)).rejects.toMatchObject({ kind: 'unavailable' });
+  watch.mockRestore();
+  expect((await rig.acquire(two))?.held).toBe(true);
+  expect(two.coordinator.members().map(({ id }) => id)).toEqual(['one', 'two']);
 });

@@ -2,6 +2,7 @@ import type { KvWatchEntry } from '@nats-io/kv';
 import type { Clock, Timer } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
+import { within } from '../../base/within.js';
 import { BrokerError } from '../../core/errors.js';
 import type {
   AcquiredLeadership,
@@ -120,6 +121,9 @@ class NatsCoordinator implements Coordinator {
   readonly #members: Members;
   readonly #leaderships: Leaderships;
   readonly #heartbeatWatchers = new Set<HeartbeatWatcher>();
+  /** Resolves when the first watch has delivered all that the bucket had. */
+  readonly #loaded = deferred<undefined>();
+  #isLoaded = false;
   #timer: Timer | undefined;
   #ticking: Promise<void> = Promise.resolve();
   #updatedAt: number;
@@ -204,7 +208,14 @@ class NatsCoordinator implements Coordinator {
   }
 
   async acquire(name: string): Promise<AcquiredLeadership | undefined> {
+    // A new leader takes a node that is not a member for gone: it requeues that node's messages, and may drop its queues.
+    if (!this.#isLoaded) await within(this.#options.clock, this.#times.leaseMs, this.#loaded.promise);
     if (this.#closing !== undefined) throw new BrokerError('draining', 'The cluster coordinator is closed');
+    if (!this.#isLoaded)
+      throw new BrokerError(
+        'unavailable',
+        'Cannot acquire leadership: this node has not read the members yet',
+      );
     return this.#leaderships.take(name).catch(unavailable);
   }
 
@@ -224,6 +235,7 @@ class NatsCoordinator implements Coordinator {
 
   async #close(): Promise<void> {
     this.#timer?.cancel();
+    this.#loaded.resolve(undefined);
     await Promise.all([this.#ticking, this.#lease.stop()]);
     await this.#leaderships.releaseAll();
     // Deleting the key tells the other nodes at once. If that fails, they notice when the lease expires.
@@ -288,6 +300,9 @@ class NatsCoordinator implements Coordinator {
     this.#members.noteContact();
     if (entry.key.startsWith(MEMBERS)) this.#members.onUpdate(entry);
     else if (entry.key.startsWith(LEADERSHIPS)) this.#leaderships.onUpdate(entry);
+    // The client marks the last of the stored entries as an update too.
+    this.#isLoaded ||= entry.isUpdate;
+    if (this.#isLoaded) this.#loaded.resolve(undefined);
     if (entry.key !== memberKey(this.self.id)) return;
     for (const seen of this.#heartbeatWatchers)
       seen(heartbeatOf(entry)?.about ?? {}, entry.created.getTime());

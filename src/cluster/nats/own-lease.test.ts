@@ -210,7 +210,12 @@ describe('a member that gets no watch updates and relies on reads alone', () => 
     leadership: AcquiredLeadership | undefined;
   }> {
     const rig = new Rig();
-    vi.spyOn(SimulatedBucketClient.prototype, 'watch').mockRejectedValue(new Error('timeout'));
+    // A node needs its first watch to lead. Each of these ends without having shown a member.
+    const firstWatch = [{ key: 'other', isUpdate: true }] as never;
+    vi.spyOn(SimulatedBucketClient.prototype, 'watch')
+      .mockRejectedValue(new Error('timeout'))
+      .mockResolvedValueOnce(firstWatch)
+      .mockResolvedValueOnce(firstWatch);
     const [one, two] = [await rig.member('one'), await rig.member('two')];
     return { rig, one, two, leadership: await rig.acquire(one) };
   }

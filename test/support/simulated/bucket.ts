@@ -121,9 +121,12 @@ export class SimulatedBucketClient implements LeaseBucket {
 
   async watch(): Promise<QueuedIterator<KvWatchEntry>> {
     const found = await this.#ask(() => [...this.#bucket.kept.values()]);
-    const updateOf = (kept: Kept): KvWatchEntry =>
-      entryOf({ ...kept, revision: kept.revision + this.revisionShift });
-    const waiting = found.map(updateOf);
+    const updateOf = (kept: Kept, isUpdate: boolean): KvWatchEntry => ({
+      ...entryOf({ ...kept, revision: kept.revision + this.revisionShift }),
+      isUpdate,
+    });
+    // As in the NATS client, the last of the stored entries is the first update.
+    const waiting = found.map((kept, i) => updateOf(kept, i === found.length - 1));
     let wake = (): void => undefined;
     let isStopped = false;
     const hear = (kept: Kept): void => {
@@ -131,7 +134,7 @@ export class SimulatedBucketClient implements LeaseBucket {
       if (this.#own.ended) this.#bucket.watchers.delete(hear);
       if (this.#own.ended || this.isSevered) return;
       this.#trip(() => {
-        waiting.push(updateOf(kept));
+        waiting.push(updateOf(kept, true));
         wake();
       });
     };

@@ -20,3 +20,15 @@ it('lists a returning node only when it has seen that it was unlisted', async ()
   await membership.update();
   expect(nodes.listed).toEqual(['leader', 'starting', 'returning']);
 });
+
+it.each([
+  ['answers', true],
+  ['is silent', false],
+])('finds a survivor among the listed nodes that have lost their lease if one %s', async (_, answers) => {
+  const nodes = {
+    listed: ['away'],
+    peers: { members: () => ['leader'] },
+    ask: async () => answers || Promise.reject(new Error('It is not connected to NATS')),
+  };
+  expect(await new Membership({ nodes } as never).hasSurvivor()).toBe(answers);
+});

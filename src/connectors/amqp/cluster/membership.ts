@@ -35,8 +35,13 @@ export class Membership {
   async hasSurvivor(): Promise<boolean> {
     const { nodes } = this.#parts;
     if (nodes.isListed) return true;
-    const members = nodes.peers.members().filter((node) => nodes.listed.includes(node));
-    return (await Promise.all(members.map((node) => nodes.ask(node, 'ping', null)))).includes(true);
+    const members = nodes.peers.members();
+    const answers = nodes.listed.map((node) => {
+      const answer = nodes.ask(node, 'ping', null);
+      // A running node may have lost its lease while NATS elected leaders.
+      return members.includes(node) ? answer : answer.catch(() => false);
+    });
+    return (await Promise.all(answers)).includes(true);
   }
 
   onLeave(node: string): void {
