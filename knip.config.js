@@ -13,6 +13,7 @@ export default {
     'test/**/*.contract.ts',
     'test/{fault,cross,fuzz,image,interop,upgrade}/**/*.ts',
     'test/compare/*/suite.ts',
+    'test/simulation/{run,search}.ts',
     'test/conformance/support/record-modules.ts',
     'test/support/harness/*.setup.ts',
     'test/system/clients/service-bus/vendor/*.ts',
