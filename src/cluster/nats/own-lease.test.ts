@@ -211,7 +211,7 @@ describe('a member that gets no watch updates and relies on reads alone', () => 
   }> {
     const rig = new Rig();
     // A node needs its first watch to lead. Each of these ends without having shown a member.
-    const firstWatch = [{ key: 'other', isUpdate: true }] as never;
+    const firstWatch = Object.assign([{ key: 'other', isUpdate: true }], { stop: vi.fn() }) as never;
     vi.spyOn(SimulatedBucketClient.prototype, 'watch')
       .mockRejectedValue(new Error('timeout'))
       .mockResolvedValueOnce(firstWatch)
