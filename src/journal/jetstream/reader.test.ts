@@ -6,7 +6,7 @@ import type { RecentBytes } from '../recent/recent-bytes.js';
 import { JournalCache } from './cache.js';
 import { ExtentIndex } from './extent-index.js';
 import { GROUP_HEADER_BYTES, GroupKind, stampGroup } from './group.js';
-import { Reader } from './reader.js';
+import { Reader, readPlace } from './reader.js';
 import type { FencedStream, StoredMessage } from './stream.js';
 
 const EXTENT_BYTES = 4096;
@@ -122,4 +122,12 @@ it('finds every message of a thinned index, in order with one request each, and 
   );
   for (const one of written) expect(await requestsFor([one])).toBeLessThan(16);
   expect(index.drop(0, 0)).toEqual([...messages.keys()]);
+});
+
+it('finds a message although the wrong replica leads, and answers fifteen other reads in a row', async () => {
+  const messageAt = (start: number) => stored(7, start, '0123456789');
+  let reads = 0;
+  const stream = { get: async () => messageAt(++reads > 15 ? 100 : 200), next: async () => messageAt(200) };
+  const parts = { stream: stream as never, clock: new ManualClock(), log: silentLog };
+  expect((await readPlace(parts, { seq: 7, start: 100, end: 110 })).header.start).toBe(100);
 });

@@ -21,9 +21,10 @@ const AHEAD = 3;
 const TRIES = 5;
 /**
  * The number of wrong answers after which a message counts as lost. Replicas of NATS 2.9 may differ after their leader
- * changes.
+ * changes. If the wrong replica leads, only half of the reads can succeed, and a third of those reach it too. That
+ * leaves one chance in 43 million to miss a stored message.
  */
-const WRONG_ANSWERS_MAX = 12;
+const WRONG_ANSWERS_MAX = 32;
 /** A message whose publish failed is published again within this many sequences. */
 const COPY_WITHIN = 32;
 /** Enough for any run, because every third guess halves it. */
