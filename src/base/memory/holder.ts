@@ -1,3 +1,5 @@
+import { OutputProgress } from './output-progress.js';
+
 /** What a connection is charged for, besides its unsent output. `loading` is messages that are being read from the store for it. */
 export type Charge = 'loading' | 'unstored' | 'unsettled' | 'transactions';
 
@@ -22,6 +24,7 @@ export interface Line {
   readonly peer: string;
   /** The bytes that the network has taken since the connection opened. */
   sentBytes(): number;
+  isDestroyed(): boolean;
   destroy(): void;
 }
 
@@ -47,6 +50,7 @@ export class Holder {
   /** Absent for work that has no connection on this node, and after the close, because traces may keep the holder. */
   line: Line | undefined;
   readonly charges: Record<Charge, number> = { loading: 0, unstored: 0, unsettled: 0, transactions: 0 };
+  readonly output: OutputProgress;
   outputBytes = 0;
   /** Messages that it got since the last audit. By the next one they are output, or have been sent. */
   dispatchedBytes = 0;
@@ -63,6 +67,7 @@ export class Holder {
   constructor(pool?: Pool, line?: Line) {
     this.#pool = pool;
     this.line = line;
+    this.output = new OutputProgress(line !== undefined);
   }
 
   get bytes(): number {
@@ -91,6 +96,13 @@ export class Holder {
     this.outputBytes = bytes;
     this.#pool?.changed(this, growth);
     if (growth < 0 && this.isWaiting) this.#pool?.auditSoon();
+  }
+
+  /** Call it when a write has reported success. Node also reports that for a write that was cancelled by the socket's destruction. */
+  onWritten(): void {
+    if (this.line?.isDestroyed() !== false) return;
+    this.measureOutput();
+    if (this.outputBytes === 0) this.output.onEmpty();
   }
 
   charge(kind: Charge, bytes: number): void {

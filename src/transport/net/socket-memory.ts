@@ -5,6 +5,8 @@ import { findHolder, Holder, linkHolder } from '../../base/memory/holder.js';
 import { peerAddress } from './client-connection.js';
 import { paceInput } from './paced-input.js';
 
+type WriteCallback = (error?: Error | null) => void;
+
 /** Node's handle of a TCP socket. That of a TLS socket has it as its parent. */
 interface Handle {
   readonly _parent?: Handle | null;
@@ -23,6 +25,7 @@ function openHolder(socket: Socket, memory: MemoryAccount): Holder {
       return peerAddress(socket.remoteAddress, socket.remotePort);
     },
     sentBytes: () => countSentBytes(socket),
+    isDestroyed: () => socket.destroyed,
     destroy: () => void socket.destroy(),
   });
   chargeOutput(socket, holder);
@@ -43,12 +46,26 @@ export function chargeOutput(stream: Duplex, holder: Holder): void {
 export function writeOutput(
   stream: Duplex,
   chunk: Uint8Array | string,
-  done?: (error?: Error | null) => void,
+  done?: WriteCallback,
   encoding?: BufferEncoding,
 ): boolean {
-  const hasRoom = encoding === undefined ? stream.write(chunk, done) : stream.write(chunk, encoding, done);
-  measureOutput(stream);
+  const holder = findHolder(stream);
+  const then = trackWrite(holder, done);
+  const hasRoom = encoding === undefined ? stream.write(chunk, then) : stream.write(chunk, encoding, then);
+  holder?.measureOutput();
   return hasRoom;
+}
+
+/** Enters a write in the progress of its connection's output, and returns the callback for that write. `writeOutput` calls it. */
+export function trackWrite(
+  holder: Holder | undefined,
+  done: WriteCallback | undefined,
+): WriteCallback | undefined {
+  if (holder?.output.onWrite() !== true) return done;
+  return (error) => {
+    done?.(error);
+    if (!error) holder.onWritten();
+  };
 }
 
 /** Call it after a library has written to a client. `connection` is any object that `holderOf` knows. */

@@ -13,7 +13,12 @@ import type { HeldSettlement, Transaction } from './transaction.js';
 import { isOfDeletedQueue, isStreamDelivery, UnackedDeliveries, type Unacked } from './unacked.js';
 import { RABBITMQ_4_DEFAULTS } from '../rabbitmq-versions.js';
 import { AMQP_POINTS } from '../strict-points.js';
-import { countsOnlyFailures, isQuorumWithoutLimit, requeueOf } from '../mapping/requeues.js';
+import {
+  countsOnlyFailures,
+  isQuorumWithoutLimit,
+  requeueOf,
+  type RequeueCause,
+} from '../mapping/requeues.js';
 import { causeOfClose } from '../../../transport/net/close-cause.js';
 import { countsOf, type MessageCounts } from '../model/message-counts.js';
 import type { BrokerError } from '../../../core/errors.js';
@@ -65,8 +70,9 @@ export class Acknowledgements {
     return this.#ofConsumers;
   }
 
-  /** The tag of a delivery that needs no acknowledgement. */
+  /** The tag of a delivery that needs no acknowledgement. It takes a place in the output, because later deliveries wait behind it. */
   nextTag(): number {
+    this.#channel.host.memory.output.next();
     return ++this.#lastTag;
   }
 
@@ -79,7 +85,18 @@ export class Acknowledgements {
     const tag = ++this.#lastTag;
     const owner = this.#channel;
     const publishesBefore = owner.ledger.count;
-    const unacked = { channel, sequence, attempt, receiveCount, queue, consumer, owner, publishesBefore };
+    const position = owner.host.memory.output.next();
+    const unacked = {
+      channel,
+      sequence,
+      attempt,
+      receiveCount,
+      queue,
+      consumer,
+      owner,
+      publishesBefore,
+      position,
+    };
     this.#unacked.add(tag, unacked);
     if (consumer !== undefined) {
       consumer.unacked++;
@@ -161,11 +178,20 @@ export class Acknowledgements {
       return;
     }
     const { queue, consumer } = unacked;
-    const isRefused =
-      how === 'disconnected' && this.#channel.ledger.hasKeptFromRelaying(unacked.publishesBefore);
-    const nack = requeueOf(host.config, unacked, isRefused ? 'refused' : how);
+    const nack = requeueOf(host.config, unacked, how === 'disconnected' ? this.#causeOfClose(unacked) : how);
     host.settle(unacked, isAsked && isQuorumWithoutLimit(queue) ? { ...nack, to: 'tail' } : nack);
     if (consumer !== undefined) host.requeuedBy(consumer);
+  }
+
+  #causeOfClose({ position, publishesBefore }: Unacked): RequeueCause {
+    const { host, ledger } = this.#channel;
+    const cause = causeOfClose(host.memory, position);
+    return cause === 'disconnected' && ledger.hasKeptFromRelaying(publishesBefore) ? 'refused' : cause;
+  }
+
+  /** For a delivery that the client has not named, and so may not have got. */
+  #unlessUnsent({ position }: Unacked, cause: RequeueCause): RequeueCause {
+    return this.#channel.host.memory.output.hasBegun(position) ? cause : 'unconfirmed';
   }
 
   /**
@@ -223,7 +249,7 @@ export class Acknowledgements {
   }
 
   #takeBack(tag: number, unacked: Unacked): void {
-    this.#pass(unacked, 'timed-out', false);
+    this.#pass(unacked, this.#unlessUnsent(unacked, 'timed-out'), false);
     this.#settled(unacked);
     // The tag stays valid, so that a late acknowledgement is accepted and has no effect.
     this.#unacked.replace(tag, { ...unacked, consumer: undefined, late: true });
@@ -251,12 +277,12 @@ export class Acknowledgements {
   requeueAll(): void {
     const { host, closed } = this.#channel;
     // A shovel that stops, or moves to another node, has not failed to handle its messages.
-    const how = host.isMoving !== undefined ? 'recalled' : closed ? causeOfClose(host.connection) : 'failed';
+    const how = host.isMoving !== undefined ? 'recalled' : closed ? 'disconnected' : 'failed';
     for (const tag of this.#unacked.upTo(0)) {
       // A stream keeps its messages after delivery, so there is nothing to requeue.
       if (isStreamDelivery(this.#unacked.find(tag) as Unacked)) continue;
       const unacked = this.#unacked.take(tag);
-      this.#pass(unacked, how, !closed);
+      this.#pass(unacked, how === 'failed' ? this.#unlessUnsent(unacked, how) : how, !closed);
       this.#settled(unacked);
     }
   }

@@ -27,6 +27,7 @@ import type { QueueLifetimes } from '../topology/queue-lifetimes.js';
 import type { NodeReports, OpenSender, RemoteUses } from './cluster-ports.js';
 import type { PublishLedger, Removal } from '../../../transport/publishes/publish-ledger.js';
 import type { Nack } from '../../../core/lease-ends.js';
+import type { Holder } from '../../../base/memory/holder.js';
 
 /** The capabilities that a client announced. */
 export interface ClientCapabilities {
@@ -82,6 +83,7 @@ export interface ChannelHost extends SessionServices {
   readonly writer: ClientWriter;
   /** Bytes the socket has not taken yet. */
   readonly bufferedBytes: number;
+  readonly memory: Holder;
   readonly connectionId: number;
   readonly isAmqp10: boolean;
   /** How traces name the connection. Absent for clients inside the broker. */

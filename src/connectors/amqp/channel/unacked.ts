@@ -3,6 +3,7 @@ import type { Queue } from '../model/types.js';
 import { ReplyError } from '../wire/reply.js';
 import type { Consumer } from './consuming/consumer.js';
 import type { DeliveredToken } from './host.js';
+import type { OutputPosition } from '../../../base/memory/output-progress.js';
 
 /**
  * Up to this many tag numbers per outstanding tag, scanning the range is cheaper than sorting the
@@ -14,6 +15,7 @@ const GAPS_PER_TAG_MAX = 8;
 export interface Unacked extends DeliveredToken {
   readonly queue: Queue;
   readonly receiveCount: number;
+  readonly position: OutputPosition;
   /** Undefined for messages taken with basic.get. */
   readonly consumer: Consumer | undefined;
   /**

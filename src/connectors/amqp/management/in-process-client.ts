@@ -49,7 +49,8 @@ export class InProcessClient extends SessionBase implements ChannelHost, Publish
   readonly connectionId = 0;
   readonly frameMax = FRAME_MAX;
   readonly capabilities = NO_CAPABILITIES;
-  readonly heldBytes = new HeldBytes(new Holder());
+  readonly memory = new Holder();
+  readonly heldBytes = new HeldBytes(this.memory);
   readonly #log: Log;
   readonly #publisher: Publisher;
   readonly #channel: AmqpChannel;

@@ -13,7 +13,7 @@ import { delayedRetryOf, retryDelayMs } from './delayed-retry.js';
 import { integerOf } from './queue-arguments.js';
 
 /** `released` is AMQP 1.0's kind of `returned`, which RabbitMQ counts only where a delivery limit needs it. */
-export type RequeueCause = Exclude<LeaseEndCause, 'expired' | 'restarted' | 'unconfirmed'> | 'released';
+export type RequeueCause = Exclude<LeaseEndCause, 'expired' | 'restarted'> | 'released';
 
 /** Whether the queue follows RabbitMQ 4.3, in which a nack or a consumer timeout is no failed delivery. Delayed retries came with that version. */
 export function countsOnlyFailures(config: AmqpConfig, queue: Queue): boolean {

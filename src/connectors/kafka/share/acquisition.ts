@@ -111,6 +111,7 @@ export class Acquisition {
       for (const source of acquired) this.#takeBack(source);
       return false;
     }
+    this.#session.position = holderOf(connection.socket).output.next();
     const limit = Number(groupSetting(shared.groupSettings, groupId, 'share.delivery.count.limit'));
     const withLast = acquired.flatMap(({ log, ranges }) =>
       ranges.some((one) => one.deliveries >= limit) ? log : [],

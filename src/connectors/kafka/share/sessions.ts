@@ -9,6 +9,7 @@ import { mapInSlices } from '../session/lists.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import { OpenFetches } from './open-fetches.js';
 import { causeOfClose } from '../../../transport/net/close-cause.js';
+import { NO_OUTPUT, type OutputPosition } from '../../../base/memory/output-progress.js';
 
 export const OPENING = 0;
 export const CLOSING = -1;
@@ -37,6 +38,8 @@ export interface ShareSession extends SessionName {
   /** By `partitionKey`. */
   readonly partitions: Map<string, SessionPartition>;
   readonly fetches: OpenFetches;
+  /** That of its last response with records. */
+  position: OutputPosition;
   /** That of its next request. */
   epoch: number;
 }
@@ -63,6 +66,7 @@ export class ShareSessions {
       connection,
       partitions: new Map(),
       fetches: new OpenFetches(replaced?.fetches),
+      position: NO_OUTPUT,
       epoch: OPENING + 1,
     };
     if (connection.signal.aborted) throw notFound();
@@ -120,8 +124,8 @@ export class ShareSessions {
   /** Releases what the member has acquired through this node so far. Never rejects. */
   async close(session: ShareSession): Promise<void> {
     if (!this.isOpen(session)) return;
-    const { connection, partitions, fetches } = session;
-    const cause = connection.isDraining ? 'interrupted' : causeOfClose(connection.socket);
+    const { connection, partitions, fetches, position } = session;
+    const cause = connection.isDraining ? 'interrupted' : causeOfClose(holderOf(connection.socket), position);
     const release = { fetches: fetches.ends(), rest: { upTo: this.#lastFetch, end: { cause } } } as const;
     const logs = [...partitions.values()].flatMap(({ log }) => log ?? []);
     this.#forget(session);

@@ -15,10 +15,11 @@ import { ownPacketId, SharedPacketIds } from './packet-ids.js';
 import type { Session } from './session.js';
 import { Source, type Pending, type SourceOptions } from './source.js';
 import { requeue } from '../../../core/lease-ends.js';
-import { causeOfClose } from '../../../transport/net/close-cause.js';
 
 /** How long a shared message waits for another member, when the one that got it cannot take it. */
 const OTHER_MEMBER_MS = 1000;
+/** A message waits for room for at most this part of its lease. If the lease expired instead, that would count as a delivery. */
+const WAITING_PART = 1 / 4;
 /** The value of a packet identifier in the state map, where an empty one would delete it. */
 export const PRESENT = Uint8Array.of(1);
 /** The key of the session's own queue among the sources, which is no valid filter. */
@@ -97,10 +98,16 @@ export class Deliveries {
     if (source === undefined) return;
     this.#sources.delete(key);
     source.cancel();
+    this.#releaseWaiting(source, 'the client left before the message was sent');
+  }
+
+  #releaseWaiting(source: Source, reason: string): void {
     const side = source.options.subscription === undefined ? 0 : 1;
     const unsent = this.#waiting[side].filter((one) => one.source === source);
     this.#waiting[side] = this.#waiting[side].filter((one) => one.source !== source);
-    source.release(unsent, requeue('unsent'), 'the client left before the message was sent');
+    source.waitLimit?.cancel();
+    source.waitLimit = undefined;
+    source.release(unsent, requeue('unsent'), reason);
   }
 
   cancelAll(): void {
@@ -120,11 +127,7 @@ export class Deliveries {
     const unsettled = this.#inFlight.values().filter(({ isSettling }) => !isSettling);
     this.#inFlight.clear();
     for (const source of new Set(unsettled.map((one) => one.source)))
-      source.release(
-        unsettled.filter((one) => one.source === source),
-        requeue(causeOfClose(this.#link.describeConnection())),
-        'the connection closed',
-      );
+      source.abandon(unsettled.filter((one) => one.source === source));
   }
 
   puback(packetId: number, reason: number): void {
@@ -232,6 +235,11 @@ export class Deliveries {
     const waiting = this.#waiting[source.options.subscription === undefined ? 0 : 1];
     for (const delivery of deliveries) waiting.push(source.hold(delivery));
     this.#pump();
+    const { leaseMs } = source.options;
+    if (leaseMs === 0 || waiting.at(-1)?.source !== source) return;
+    source.waitLimit ??= this.#parts.context.clock.after(leaseMs * WAITING_PART, () =>
+      this.#releaseWaiting(source, 'the client had no room for the message'),
+    );
   }
 
   #pump(): void {
@@ -295,6 +303,7 @@ export class Deliveries {
     const { topic, payload, retain, forwarded, subscriptionIds } = copy;
     const isDuplicate = isOwn && qos > 0 && delivery.redelivered;
     const expirySeconds = secondsLeft(copy, now);
+    source.onSending(pending);
     const refusal = this.#link.send({
       topic,
       payload,

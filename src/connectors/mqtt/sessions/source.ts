@@ -14,6 +14,9 @@ import { optionsFor, type Subscription } from '../publishing/subscriber.js';
 import type { Qos } from '../wire/packets.js';
 import type { Claims } from './claims.js';
 import { requeue, type Nack } from '../../../core/lease-ends.js';
+import { NO_OUTPUT, type OutputPosition } from '../../../base/memory/output-progress.js';
+import { byCauseOfClose } from '../../../transport/net/close-cause.js';
+import type { Timer } from '../../../base/clock.js';
 
 /** A queue from which a connection gets messages. */
 export interface SourceOptions {
@@ -41,6 +44,8 @@ export interface Pending {
   isSettling: boolean;
   /** The `count` of the link's `publishes` when it was sent. */
   publishesBefore: number;
+  /** Set when it is sent. */
+  position: OutputPosition;
 }
 
 /** Consumes one queue. The acknowledgements of one tick are settled together, and only then does the queue send more. */
@@ -49,6 +54,8 @@ export class Source {
   readonly #onError: (error: unknown) => void;
   readonly #memory: Holder;
   consumer: Consumer | undefined;
+  /** Ends the wait of its deliveries that the connection has no room for. */
+  waitLimit: Timer | undefined;
   #acked: Pending[] = [];
 
   constructor(options: SourceOptions, memory: Holder, onError: (error: unknown) => void) {
@@ -64,7 +71,15 @@ export class Source {
     if (subscription !== undefined) copy = { ...copy, ...optionsFor(copy, subscription) };
     if (subscription !== undefined && claims === undefined) copy = { ...copy, topic, qos: subscription.qos };
     this.#memory.charge('unsettled', copy.payload.length);
-    return { source: this, delivery, copy, qos: copy.qos, isSettling: false, publishesBefore: 0 };
+    return {
+      source: this,
+      delivery,
+      copy,
+      qos: copy.qos,
+      isSettling: false,
+      publishesBefore: 0,
+      position: NO_OUTPUT,
+    };
   }
 
   ack(pending: Pending): void {
@@ -84,6 +99,17 @@ export class Source {
   /** The next delivery of an `unsent` message does not get the DUP flag. */
   release(pendings: readonly Pending[], nack: Nack, reason: string): void {
     this.#settle(pendings, nack, { reason });
+  }
+
+  /** Call it just before a delivery is written. */
+  onSending(pending: Pending): void {
+    pending.position = this.#memory.output.next();
+  }
+
+  /** Requeues what was sent over a connection that has closed. */
+  abandon(pendings: readonly Pending[]): void {
+    for (const [cause, group] of byCauseOfClose(this.#memory, pendings))
+      this.release(group, requeue(cause), 'the connection closed');
   }
 
   /** For deliveries that have left the queue. */

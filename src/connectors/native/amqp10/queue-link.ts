@@ -9,7 +9,9 @@ import { requeueUnsettled } from '../queues/requeue.js';
 import { encode, fromNative } from './messages.js';
 import { endReceiver, type Peer } from './peer.js';
 import { requeue } from '../../../core/lease-ends.js';
-import { causeOfClose } from '../../../transport/net/close-cause.js';
+import { byCauseOfClose } from '../../../transport/net/close-cause.js';
+import { holderOf, type Holder } from '../../../base/memory/holder.js';
+import type { OutputPosition } from '../../../base/memory/output-progress.js';
 
 const RECEIVE = { messagesMax: 256, bytesMax: 1024 * 1024, waitMs: 60_000 } as const;
 const ACK: Settlement = { kind: 'ack' };
@@ -18,13 +20,18 @@ const REQUEUE: Settlement = { kind: 'nack', to: 'tail', cause: 'returned', count
 const TOO_LATE: Settlement = { kind: 'nack', to: 'tail', cause: 'unconfirmed' };
 const PUT_BACK: Settlement = requeue('unsent');
 
+interface Sent extends LeaseToken {
+  readonly position: OutputPosition;
+}
+
 /** A link on which the client receives from a queue. A delivery stays with the link until it is settled or the link ends. */
 export class QueueLink {
   readonly #peer: Peer;
   readonly #link: OutgoingLink;
   readonly #channel: ChannelName;
-  readonly #sender: Sender<LeaseToken> | undefined;
+  readonly #sender: Sender<Sent> | undefined;
   readonly #isSettled: boolean;
+  readonly #memory: Holder;
   /** The settlements of this tick. */
   readonly #settling = new Map<Settlement, LeaseToken[]>();
   #wait = new AbortController();
@@ -36,8 +43,9 @@ export class QueueLink {
     this.#peer = peer;
     this.#link = link;
     this.#channel = channel;
+    this.#memory = holderOf(peer.metadata.connection?.());
     this.#isSettled = link.request.senderSettleMode === 'settled';
-    this.#sender = link.accept<LeaseToken>(
+    this.#sender = link.accept<Sent>(
       { senderSettleMode: this.#isSettled ? 'settled' : 'unsettled' },
       {
         flow: () => this.#onFlow(),
@@ -73,7 +81,7 @@ export class QueueLink {
     this.#peer.service.sessions.supervise(pumping);
   }
 
-  async #pump(sender: Sender<LeaseToken>): Promise<void> {
+  async #pump(sender: Sender<Sent>): Promise<void> {
     const clock = realTime(this.#peer.service.clock);
     while (this.#room > 0 && !sender.isBlocked) {
       const { isDraining } = sender;
@@ -102,7 +110,7 @@ export class QueueLink {
     this.#isPumping = false;
   }
 
-  #send(sender: Sender<LeaseToken>, deliveries: readonly Delivery[]): void {
+  #send(sender: Sender<Sent>, deliveries: readonly Delivery[]): void {
     for (const delivery of deliveries) {
       // The client may have taken credit back, or closed the link, while the receive was under way.
       if (this.#room <= 0) {
@@ -114,7 +122,8 @@ export class QueueLink {
       const header = { ...message.header, deliveryCount, firstAcquirer: deliveryCount === 0 };
       // The delivery itself would keep its body in memory until it is settled.
       const { channel, sequence, attempt } = delivery;
-      sender.send(encode({ ...message, header }), { context: { channel, sequence, attempt } });
+      const context = { channel, sequence, attempt, position: this.#memory.output.next() };
+      sender.send(encode({ ...message, header }), { context });
       this.#peer.service.counters.messages_delivered++;
       if (this.#isSettled) this.#settle(delivery, ACK);
       else this.#countUnsettled(1);
@@ -122,7 +131,7 @@ export class QueueLink {
   }
 
   /** As in KubeMQ, a rejected message is removed, and so is one that is settled without an outcome. */
-  #onDisposition(delivery: OutgoingDelivery<LeaseToken>, state: DeliveryState | undefined): void {
+  #onDisposition(delivery: OutgoingDelivery<Sent>, state: DeliveryState | undefined): void {
     if (state?.kind === 'received' && !delivery.isSettled) return;
     const isRemoved = state === undefined || state.kind === 'accepted' || state.kind === 'rejected';
     const { consuming, config } = this.#peer;
@@ -135,12 +144,12 @@ export class QueueLink {
     this.#countUnsettled(-1);
   }
 
-  #abandon(deliveries: readonly OutgoingDelivery<LeaseToken>[]): void {
-    const { service, metadata } = this.#peer;
+  #abandon(deliveries: readonly OutgoingDelivery<Sent>[]): void {
+    const { service } = this.#peer;
     const sent = deliveries.flatMap(({ isSent, context }) => (isSent ? context : []));
     const unsent = deliveries.flatMap(({ isSent, context }) => (isSent ? [] : context));
     requeueUnsettled(service, unsent, 'unsent');
-    requeueUnsettled(service, sent, causeOfClose(metadata.connection?.()));
+    for (const [cause, group] of byCauseOfClose(this.#memory, sent)) requeueUnsettled(service, group, cause);
   }
 
   #countUnsettled(change: number): void {

@@ -23,7 +23,7 @@ import { Transaction } from '../queues/transaction.js';
 import { takingFrom } from '../../../transport/net/consumer-connection.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import { NATIVE_RIGHTS } from '../rights.js';
-import { causeOfClose } from '../../../transport/net/close-cause.js';
+import { byCauseOfClose } from '../../../transport/net/close-cause.js';
 
 type Call = BidiCall<QueuesDownstreamRequest, QueuesDownstreamResponse>;
 
@@ -267,9 +267,12 @@ class DownstreamSession {
 
   /** Requeues all unsettled messages now. */
   #release(): void {
-    const held = [...this.#transactions.values()].flatMap((transaction) => transaction.take().deliveries);
+    const open = [...this.#transactions.values()];
     this.#transactions.clear();
-    requeueUnsettled(this.#service, held, causeOfClose(this.#call.metadata.connection?.()));
+    for (const [cause, transactions] of byCauseOfClose(holderOf(this.#call.metadata.connection?.()), open)) {
+      const held = transactions.flatMap((transaction) => transaction.take().deliveries);
+      requeueUnsettled(this.#service, held, cause);
+    }
   }
 
   #endWhenDone(): void {

@@ -26,6 +26,8 @@ import { requireNeeds } from '../../kit/access/declarations.js';
 import { move, requireStored } from '../../kit/delivery/move.js';
 import { NATIVE_RIGHTS } from '../rights.js';
 import { causeOfClose } from '../../../transport/net/close-cause.js';
+import { holderOf, type Holder } from '../../../base/memory/holder.js';
+import type { OutputPosition } from '../../../base/memory/output-progress.js';
 
 type Call = BidiCall<StreamQueueMessagesRequest, StreamQueueMessagesResponse>;
 
@@ -40,6 +42,7 @@ export function streamQueueMessage(service: NativeService, call: Call): void {
 
 interface Held {
   readonly delivery: Delivery;
+  readonly position: OutputPosition;
   readonly request: StreamQueueMessagesRequest;
   timer: Timer;
 }
@@ -165,7 +168,8 @@ class StreamSession {
   }
 
   #hold(request: StreamQueueMessagesRequest, delivery: Delivery, visibilityMs: number): void {
-    this.#held = { delivery, request, timer: this.#startTimer(visibilityMs) };
+    const position = this.#memory.output.next();
+    this.#held = { delivery, position, request, timer: this.#startTimer(visibilityMs) };
     this.#service.counters.messages_delivered++;
     const name = channelNamer(this.#service.broker, request.channel)(delivery.channel);
     this.#answer(request, { message: deliveredQueueMessage(delivery, name) });
@@ -283,8 +287,12 @@ class StreamSession {
     );
   }
 
-  #requeue({ delivery }: Held): void {
-    requeueUnsettled(this.#service, [delivery], causeOfClose(this.#call.metadata.connection?.()));
+  #requeue({ delivery, position }: Held): void {
+    requeueUnsettled(this.#service, [delivery], causeOfClose(this.#memory, position));
+  }
+
+  get #memory(): Holder {
+    return holderOf(this.#call.metadata.connection?.());
   }
 
   #answer(request: StreamQueueMessagesRequest, answer: StreamQueueMessagesResponse): void {

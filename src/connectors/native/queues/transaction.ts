@@ -1,5 +1,6 @@
 import { HELD_MESSAGE_BYTES, type Holder } from '../../../base/memory/holder.js';
 import type { Delivery } from '../../../core/queue-types.js';
+import type { OutputPosition } from '../../../base/memory/output-progress.js';
 
 const NONE: readonly Delivery[] = [];
 
@@ -9,6 +10,8 @@ const NONE: readonly Delivery[] = [];
  */
 export class Transaction {
   readonly id: string;
+  /** That of the Get's response, which is written right after the transaction is created. */
+  readonly position: OutputPosition;
   readonly #memory: Holder;
   #whole: readonly Delivery[];
   /** Built only when individual messages are settled. Usually all are settled at once. */
@@ -18,6 +21,7 @@ export class Transaction {
     this.#memory = memory;
     memory.charge('unsettled', countBytes(deliveries));
     this.id = id;
+    this.position = memory.output.next();
     this.#whole = deliveries;
   }
 

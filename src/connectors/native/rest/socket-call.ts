@@ -10,7 +10,8 @@ import type { JsonType } from '../wire/json.js';
 import type { Fields } from '../wire/protobuf.js';
 import { envelope } from './envelope.js';
 import type { ConnectionInput } from '../../../transport/net/connection-input.js';
-import { measureOutput } from '../../../transport/net/socket-memory.js';
+import { measureOutput, trackWrite } from '../../../transport/net/socket-memory.js';
+import { findHolder } from '../../../base/memory/holder.js';
 
 /** Close codes (RFC 6455 section 7.4.1). */
 const CLOSE = { done: 1000, goingAway: 1001, refused: 1008, failed: 1011 } as const;
@@ -102,13 +103,14 @@ export class SocketCall
       this.#early.push(() => void this.write(message, accepted));
       return true;
     }
-    socket.send(this.#text(message), (error) => {
+    const onWritten = (error?: Error | null): void => {
       if (error instanceof Error) return;
       accepted?.();
       if (!this.#wasRefused || socket.bufferedAmount > NATIVE_LIMITS.webSocketPendingBytes) return;
       this.#wasRefused = false;
       this.#emit('drain');
-    });
+    };
+    socket.send(this.#text(message), trackWrite(findHolder(socket), onWritten));
     measureOutput(socket);
     if (socket.bufferedAmount <= NATIVE_LIMITS.webSocketPendingBytes) return true;
     this.#wasRefused = true;
