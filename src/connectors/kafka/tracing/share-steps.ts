@@ -43,7 +43,7 @@ function leaseStep({
     case 'interrupt':
       return ['nacked', `the broker took it back from ${member}, which does not count as a delivery`];
     case 'unconfirmed':
-      return ['nacked', `${member} left after a late response, which may not have reached it`];
+      return ['nacked', `${member} left, and its response may not have reached it`];
     case 'expire':
       return ['lease-expired', `${member} held it for longer than share.record.lock.duration.ms`];
     case 'renew':
