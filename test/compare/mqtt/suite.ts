@@ -17,7 +17,7 @@ export const suite: Suite<Step> = {
   },
   differences: DIFFERENCES,
   clusterDifferences: [],
-  variations: ['logins', 'storage-quota', 'rate-quota', 'pauses', 'disk', 'bursts', 'large-bodies'],
+  variations: ['logins', 'storage-quota', 'rate-quota', 'pauses', 'disk', 'bursts', 'large-bodies', 'tuning'],
   vary,
   startReference: startMosquitto,
   generate,

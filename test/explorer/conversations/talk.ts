@@ -76,16 +76,13 @@ export class Talk {
   }
 
   /** The caller starts that broker, and need not clean up in it. */
-  withOwnBroker(settings?: Setup['settings']): Talk {
-    return new Talk(this.world.spare(settings), this.name, this.options);
+  withOwnBroker(): Talk {
+    return new Talk(this.world.spare(), this.name, this.options);
   }
 
-  /** Starts its own broker with this configuration file, and records the settings of both the file and the environment. */
-  start(config: object = {}): Promise<void> {
-    const { broker } = this.world;
-    this.note('setting', config);
-    this.note('setting', broker.setup.settings);
-    return broker.start(config);
+  /** Starts its own broker with this configuration file and these environment variables, and records the settings of both. */
+  start(config: object = {}, environment: Setup['settings'] = {}): Promise<void> {
+    return this.world.broker.start(this.note('setting', config), this.note('setting', environment));
   }
 
   /** A part of this conversation whose resources have another name. */

@@ -6,13 +6,12 @@ import { hasRestarts } from '../generate/compose.js';
 import { SHAPES } from '../generate/shapes/index.js';
 import { declaredOptions } from './declared.js';
 import { generatedOptions } from './generated.js';
-import { UNOBSERVED_SETTINGS } from './left-out-settings.js';
 import { EXEMPT } from './left-out.js';
 
 /** The sample has as many seeds as there are shapes, and then grows until it has every option. */
 const SCRIPTS_MAX = 1_500;
 
-const ENTRIES = [EXEMPT, UNOBSERVED_SETTINGS].flatMap((table) => Object.values(table).flat());
+const ENTRIES = Object.values(EXEMPT).flat();
 
 /** An entry also stands for the fields inside its field, and `*` for any kind. */
 function covers(entry: string, option: string): boolean {

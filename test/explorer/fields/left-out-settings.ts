@@ -65,7 +65,8 @@ export const EXEMPT_SETTINGS: Readonly<Record<string, readonly string[]>> = {
   'It only changes logs, traces or metrics': [
     ...settings('LOG_', 'LEVEL FORMAT BANNER RELAXED_SETTINGS'),
     ...settings('TRACE_', 'CONTENT CHANNELS SAMPLE_RATE MEMORY_MAX_BYTES'),
-    ...settings('', 'SECURITY_AUDIT_LOG NATS_MONITOR_URL OTEL_EXPORTER_OTLP_PROTOCOL'),
+    ...settings('', 'SECURITY_AUDIT_LOG NATS_MONITOR_URL'),
+    ...settings('OTEL_EXPORTER_OTLP_', 'ENDPOINT TRACES_ENDPOINT PROTOCOL'),
     ...of('AMQP', 'RABBITMQ_METRICS'),
   ],
   'It only chooses the defaults of other settings': settings('', 'POLYMQ_PROFILE'),
@@ -91,42 +92,5 @@ export const EXEMPT_SETTINGS: Readonly<Record<string, readonly string[]>> = {
   'It only logs in to another service': [
     ...of('AWS_OTHER_SERVICES', 'ACCESS_KEY_ID SECRET_ACCESS_KEY'),
     ...of('KAFKA_EXTERNAL_SCHEMA_REGISTRY', 'USER PASSWORD TOKEN'),
-  ],
-};
-
-/** These can affect a message, and the explorer does not observe them. Do not add to this list: add a probe in `conversations/settings`. */
-export const UNOBSERVED_SETTINGS: Readonly<Record<string, readonly string[]>> = {
-  'Only a power failure, a full NATS server or a slow stop shows its effect': [
-    ...settings('', 'STORE_SYNC STORE_SYNC_INTERVAL_MS NATS_MAX_BYTES SHUTDOWN_GRACE_MS'),
-  ],
-  'It needs a client that is slow, silent or floods the broker': [
-    ...settings(
-      '',
-      'REQUESTS_MEMORY_MAX_BYTES CONNECTIONS_MEMORY_MAX_BYTES GRPC_SUB_BUFF_SIZE REST_SUB_BUFF_SIZE',
-    ),
-    ...of('AMQP10', 'IDLE_TIMEOUT_SECONDS'),
-    ...of('AMQP', 'HEARTBEAT_SECONDS MAX_PENDING_BYTES'),
-    ...of('PUB_SUB', 'MAX_CONCURRENT_POLLS STREAM_CLOSE_SECONDS'),
-    ...of('MQTT', 'MAX_BUFFERED_BYTES SUB_BUFF_SIZE QUEUE_ACK_TIMEOUT_SECONDS'),
-    ...of('MQTT_CAPABILITIES', 'RECEIVE_MAXIMUM MAX_KEEP_ALIVE_SECONDS'),
-  ],
-  'It needs commands, queries or server-sent events': [
-    ...of('AMQP10', 'DEFAULT_RPC_TIMEOUT_SECONDS RPC_MAX_PENDING'),
-    ...of('CE', 'TIMEOUT_SECONDS MAX_SSE_IDLE_SECONDS'),
-    ...of('MQTT', 'RPC_TIMEOUT_SECONDS RPC_MAX_PENDING'),
-  ],
-  'No probe has been written for it': [
-    ...settings('', 'NATS_COMPRESSION QUOTAS_USERS'),
-    ...of('AWS', 'REQUEST_REGION API_DESTINATIONS'),
-    ...of('PUB_SUB', 'DEFAULT_PROJECT'),
-    ...of('AMQP', 'DEFINITIONS_FILE'),
-    ...of('STOMP', 'WEB_SOCKET_FRAMES'),
-    ...of('KAFKA', 'TRANSACTIONAL_ID_EXPIRATION_MS'),
-    ...of('MQTT_CAPABILITIES', 'TOPIC_ALIAS_MAXIMUM'),
-  ],
-  'It needs another service': [
-    ...settings('OTEL_EXPORTER_OTLP_', 'ENDPOINT TRACES_ENDPOINT'),
-    ...of('AWS', 'OTHER_SERVICES_URL'),
-    ...of('KAFKA_EXTERNAL_SCHEMA_REGISTRY', 'URL TIMEOUT_MS'),
   ],
 };

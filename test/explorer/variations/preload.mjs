@@ -98,6 +98,14 @@ const PATCHES = {
   'rate-quota': {
     Usage: (prototype) => countCalls(prototype, 'add', (_self, [, rate]) => rate < Infinity && 'rate-quota'),
   },
+  tuning: {
+    ConnectionPool: (prototype) =>
+      countCalls(
+        prototype,
+        'allowance',
+        ({ limitBytes }) => limitBytes === Number(process.env.CONNECTIONS_MEMORY_MAX_BYTES) && 'tuning',
+      ),
+  },
   pauses: { Slice: forcePauses },
   disk: {
     DiskJournal: noteStoredBytes,

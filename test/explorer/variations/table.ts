@@ -5,6 +5,7 @@ import { randomFrom } from '../../support/harness/random.js';
 /** Neighbouring seeds agree on the variations of the broker, so that they can share one. */
 export const SEEDS_PER_BROKER = 24;
 const NEVER_REACHED = 10 ** 12;
+const MIB = 2 ** 20;
 
 export const USER = { name: 'application', password: 'password-of-the-application' };
 export const ADMIN = { name: 'operator', password: 'password-of-the-operator' };
@@ -59,6 +60,22 @@ export const VARIATIONS = {
   'late-settings': { changes: 'steps', share: 0.5, effect: 'settings were changed over a backlog' },
   bursts: { changes: 'steps', share: 0.25, effect: 'further messages were sent' },
   'large-bodies': { changes: 'steps', share: 0.25, effect: 'bodies were enlarged' },
+  // Only a power failure, a flood or a slow stop shows what these settings do. README.md names the tests that have those.
+  tuning: {
+    changes: 'broker',
+    share: 0.4,
+    effect: 'checks used its memory limit for connections',
+    environment: {
+      STORE_SYNC: 'interval',
+      STORE_SYNC_INTERVAL_MS: '20',
+      NATS_COMPRESSION: 'false',
+      NATS_MAX_BYTES: String(256 * MIB),
+      SHUTDOWN_GRACE_MS: '20000',
+      REQUESTS_MEMORY_MAX_BYTES: String(48 * MIB),
+      CONNECTIONS_MEMORY_MAX_BYTES: String(96 * MIB),
+      CONNECTORS_AMQP_MAX_PENDING_BYTES: '65536',
+    },
+  },
 } as const satisfies Record<string, Row>;
 
 export type Variation = keyof typeof VARIATIONS;

@@ -1,4 +1,5 @@
 import { afterAll, describe, expect, it, vi } from 'vitest';
+import { natsMissing } from '../../support/cluster/nats-server.js';
 import { formatScript } from '../../support/harness/scripts.js';
 import { seedOr } from '../../support/harness/switches.js';
 import { nativeClient } from '../clients/native.js';
@@ -72,6 +73,20 @@ describe('the variations', () => {
     }
     expect(ALL_VARIATIONS.filter((one) => effects.countOf(one) === 0)).toEqual([]);
   });
+});
+
+it.skipIf(natsMissing)("changes no result with a cluster's own settings of `tuning`", async () => {
+  const effects = new Effects();
+  const explorer = new Explorer({ isCluster: true, effects, vary: ['tuning', 'large-bodies', 'disk'] });
+  try {
+    let seed = seedOr(0);
+    while (!hasShape(seed, 'workQueue amqp-queue')) seed++;
+    const failure = await explorer.run(explorer.generate(seed));
+    if (failure) expect.fail(formatFailure(failure));
+  } finally {
+    await explorer.close();
+  }
+  expect(effects.countOf('tuning')).toBeGreaterThan(0);
 });
 
 describe('a failure under variations', () => {

@@ -206,8 +206,8 @@ export class Broker {
     return Promise.race([isReset, sleep(RESET_MS_MAX, false, { ref: false })]);
   }
 
-  /** Starts the nodes that do not run. */
-  async start(config: object = {}): Promise<void> {
+  /** Starts the nodes that do not run, with this configuration file and these further environment variables. */
+  async start(config: object = {}, environment: Setup['settings'] = {}): Promise<void> {
     const { isCluster, variations } = this.setup;
     const file = join(this.#folder.path, 'polymq.json');
     writeFileSync(file, JSON.stringify(config));
@@ -218,7 +218,7 @@ export class Broker {
       const node = await spawnBroker({
         folder: join(this.#folder.path, 'store'),
         args: ['--all', '--config', file],
-        environment: environmentOf(this.setup, this.#nats?.url),
+        environment: { ...environmentOf(this.setup, this.#nats?.url), ...environment },
         // A restart forgets the jumps of the test clock. Time must not run backwards, so the new process is that far ahead.
         nodeFlags: [
           ...NODE_FLAGS,
@@ -259,12 +259,8 @@ export class Broker {
   }
 
   /** A second broker of the same build, for a conversation that needs its own settings or restarts. */
-  spare(settings?: Setup['settings']): Broker {
-    return (this.#spare ??= new Broker(
-      { isCluster: false, hasBridge: false, settings },
-      this.#build,
-      this.#effects,
-    ));
+  spare(): Broker {
+    return (this.#spare ??= new Broker({ isCluster: false, hasBridge: false }, this.#build, this.#effects));
   }
 
   async removeSpare(): Promise<void> {

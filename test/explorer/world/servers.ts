@@ -44,6 +44,8 @@ export class Webhooks extends LocalServer {
   readonly failures = new Map<string, number>();
   /** The status of those errors, if it is not 500. */
   readonly statuses = new Map<string, number>();
+  /** The paths whose next request gets no answer. */
+  readonly silences = new Set<string>();
   /** The bodies of the next successful answers. */
   readonly answers = new Map<string, ((request: string) => object)[]>();
   /** From SNS's requests to confirm a subscription. */
@@ -55,6 +57,7 @@ export class Webhooks extends LocalServer {
     request.on('end', () => {
       const { method, url, headers } = request;
       const [name = '', query = ''] = url!.slice(1).split('?');
+      if (this.silences.delete(name)) return;
       const body = Buffer.concat(chunks);
       const type = headers['x-amz-sns-message-type'] ?? 'Notification';
       const failures = this.failures.get(name) ?? 0;

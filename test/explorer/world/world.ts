@@ -4,7 +4,6 @@ import { Violation } from '../compare.js';
 import type { KnownFault } from '../known-faults.js';
 import { KINDS } from '../model/kinds/index.js';
 import { Model } from '../model/model.js';
-import type { Setup } from '../script.js';
 import type { Broker } from './broker.js';
 import { TcpProxy, Webhooks } from './servers.js';
 
@@ -82,8 +81,8 @@ export class World {
   }
 
   /** A world around `Broker.spare`, which is closed with this one. */
-  spare(settings?: Setup['settings']): World {
-    return (this.#spare ??= new World(this.broker.spare(settings), this.rules));
+  spare(): World {
+    return (this.#spare ??= new World(this.broker.spare(), this.rules));
   }
 
   /** Ends the spare world and its broker, so that the next one can have other settings. */

@@ -81,20 +81,27 @@ describe.skipIf(!natsIsAtLeast(10))('a node in a NATS account with limits', () =
     await expectService(await startNatsNode({ ...nats, partitions: 2 }));
   });
 
-  it('refuses sends before max_file is reached, while there is still room to remove messages', async () => {
-    const { broker } = await startNatsNode({
-      ...(await account({ jetstream: 'max_file: 40MB' })),
-      partitions: 2,
-    });
-    const messages = [{ channel: channelName('orders'), body: randomBytes(MIB / 2) }];
-    const send = () => broker.send(messages, { createMissing: true });
-    const fill = async (): Promise<void> => {
-      for (let sent = 0; sent < 78; sent++) await send();
-    };
-    await expect(fill()).rejects.toThrow('nearly full');
-    const purged = await broker.purge(channelName('orders'), { ready: true, delayed: true, inFlight: true });
-    expect(purged.ready).toBeGreaterThan(60);
-  });
+  it.each([
+    ['max_file', 'max_file: 40MB', 0],
+    ['NATS_MAX_BYTES', 'max_file: 400MB', 40 * MIB],
+  ])(
+    'refuses sends before %s is reached, while there is still room to remove messages',
+    async (_limit, jetstream, maxBytes) => {
+      const { broker } = await startNatsNode({ ...(await account({ jetstream })), partitions: 2, maxBytes });
+      const messages = [{ channel: channelName('orders'), body: randomBytes(MIB / 2) }];
+      const send = () => broker.send(messages, { createMissing: true });
+      const fill = async (): Promise<void> => {
+        for (let sent = 0; sent < 78; sent++) await send();
+      };
+      await expect(fill()).rejects.toThrow('nearly full');
+      const purged = await broker.purge(channelName('orders'), {
+        ready: true,
+        delayed: true,
+        inFlight: true,
+      });
+      expect(purged.ready).toBeGreaterThan(60);
+    },
+  );
 
   it('needs one consumer, and takes over that of a stopped node', async () => {
     const nats = { ...(await account({ jetstream: 'max_consumers: 1' })), partitions: 2 };

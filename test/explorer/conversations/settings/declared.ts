@@ -1,4 +1,5 @@
 /* The settings that list resources. The scripts have the fields of each kind, so here a message only has to find them. */
+import { fileURLToPath } from 'node:url';
 import { amqp } from '../../../rig/clients/amqp.js';
 import { kafka } from '../../../rig/clients/kafka.js';
 import { mqtt } from '../../../rig/clients/mqtt.js';
@@ -61,6 +62,7 @@ async function chain(t: Talk): Promise<void> {
   );
 }
 
+const DEFINITIONS_FILE = fileURLToPath(new URL('definitions.json', import.meta.url));
 const BINDING = { source: 'amq.fanout', destination: 'imported', destination_type: 'queue', routing_key: '' };
 
 export const DECLARED: readonly Probe[] = [
@@ -89,6 +91,10 @@ export const DECLARED: readonly Probe[] = [
       await holds(t, amqp.channelOf('imported'), 1);
     },
   ),
+  probe({ CONNECTORS_AMQP_DEFINITIONS_FILE: DEFINITIONS_FILE }, async (t) => {
+    await (await t.world.connect(amqp)).send('/exchanges/from-file', messages('a'));
+    await holds(t, amqp.channelOf('from-file'), 1);
+  }),
   probe(
     {
       CONNECTORS_AWS_QUEUES: ['target', 'end'],

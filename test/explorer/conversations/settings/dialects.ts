@@ -1,6 +1,7 @@
 /* The settings that change how a protocol is spoken, which would disturb the other probes. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import rhea from 'rhea';
+import type { WebSocket } from 'ws';
 import { amqp } from '../../../rig/clients/amqp.js';
 import { encode } from '../../../rig/clients/amqp10-peer.js';
 import { amqp10 } from '../../../rig/clients/amqp10.js';
@@ -8,6 +9,8 @@ import { mqtt } from '../../../rig/clients/mqtt.js';
 import { eventsStore, native } from '../../../rig/clients/native.js';
 import { sns } from '../../../rig/clients/sns.js';
 import { sqs } from '../../../rig/clients/sqs.js';
+import { openStomp } from '../../../rig/clients/stomp-session.js';
+import { stompWs } from '../../../rig/clients/stomp.js';
 import { check, messages, refuses, type Talk } from '../talk.js';
 import { holds } from './declared.js';
 import { notification } from './defaults.js';
@@ -35,6 +38,35 @@ async function nativeTopics(t: Talk): Promise<void> {
   await connection.publish(`${t.name}/log`, { body: 'stored' });
   const reader = await t.world.connect(eventsStore);
   await t.gets('The log', await reader.consume(`${t.name}.log`, { from: 0 }), 'stored');
+}
+
+/** A native queue takes a message back from an MQTT consumer after ten minutes without a PUBACK. */
+async function queueAckTimeout(t: Talk): Promise<void> {
+  const client = await t.world.connect(mqtt);
+  await client.connection.publish(`queues/${t.name}`, { body: 'a' });
+  const consumer = await client.subscribe(`$share/workers/queues/${t.name}`);
+  await t.gets('The first delivery', consumer, 'a');
+  await t.advance(5);
+  await client.connection.publish(`queues/${t.name}`, { body: 'b' });
+  await consumer.ack(await t.gets('Before the timeout', consumer, 'b'));
+  await t.advance(6);
+  await t.gets('After the timeout', consumer, 'a');
+}
+
+async function binaryFrames(t: Talk): Promise<void> {
+  const { client, call } = await t.world.connect({
+    connect: (endpoint) =>
+      openStomp(endpoint, stompWs).then((session) => ({ ...session, cut: session.lifetime.cut })),
+  });
+  const areBinary: boolean[] = [];
+  (client.webSocket as unknown as WebSocket).on('message', (data: ArrayBuffer, isBinary) => {
+    if (Buffer.from(data).toString().startsWith('MESSAGE')) areBinary.push(isBinary);
+  });
+  const destination = `/queue/${t.name}`;
+  await call('SUBSCRIBE', { id: 'only', destination });
+  await call('SEND', { destination }, Buffer.from('text'));
+  await t.world.until('the message', () => areBinary.length > 0);
+  check('Whether a text comes in a binary WebSocket message', areBinary, [true]);
 }
 
 /** A bare address of AMQP 1.0 is a native log, which refuses a large message. */
@@ -87,6 +119,8 @@ async function deadLetterAtReceive(t: Talk): Promise<void> {
 export const DIALECTS: readonly Probe[] = [
   probe({ CONNECTORS_AMQP_CONSUMER_TIMEOUT_MS: 50 }, consumerTimeout),
   probe({ CONNECTORS_MQTT_MAPPING: 'kubemq', CONNECTORS_MQTT_DEFAULT_PATTERN: 'store' }, nativeTopics),
+  probe({ CONNECTORS_MQTT_QUEUE_ACK_TIMEOUT_SECONDS: 10 * 60 }, queueAckTimeout),
+  probe({ CONNECTORS_STOMP_WEB_SOCKET_FRAMES: 'binary' }, binaryFrames),
   probe({ CONNECTORS_AWS_ADVERTISED_HOST: 'broker.localhost:1' }, async (t) => {
     check(
       'The host in the envelope',

@@ -1,10 +1,12 @@
 /* The limits on the size of a message, on the messages that a consumer holds, and on those that the broker keeps. */
+import { generate } from 'mqtt-packet';
 import { amqp } from '../../../rig/clients/amqp.js';
 import type { Client, Protocol } from '../../../rig/clients/client.js';
 import { kafka } from '../../../rig/clients/kafka.js';
+import { encodePublish } from '../../../rig/clients/mqtt-connection.js';
 import { mqtt, persistent } from '../../../rig/clients/mqtt.js';
 import { eventsStore, native } from '../../../rig/clients/native.js';
-import { pubSub } from '../../../rig/clients/pubsub.js';
+import { pubSub, subscriptionOf } from '../../../rig/clients/pubsub.js';
 import { serviceBus } from '../../../rig/clients/service-bus.js';
 import { sqs } from '../../../rig/clients/sqs.js';
 import { takeFromLog } from '../../clients/translate.js';
@@ -72,6 +74,61 @@ async function unackedWithoutPrefetch(t: Talk): Promise<void> {
   await checkHeld(t, amqp.channelOf(t.name), 2);
 }
 
+/** One of two Pull calls is refused, and the other one waits for the next message. */
+async function waitingPulls(t: Talk): Promise<void> {
+  const client = await t.world.connect(pubSub);
+  await client.create(t.name);
+  const request = { subscription: subscriptionOf(t.name), maxMessages: 1 };
+  const pulls = [1, 2].map(() => client.subscriber.pull(request, { retry: null }));
+  await refuses('A second Pull', Promise.race(pulls), /MAX_CONCURRENT_POLLS/);
+  await client.send(t.name, messages('a'));
+  const [{ receivedMessages }] = await Promise.any(pulls);
+  check('The message of the first Pull', String(receivedMessages![0]?.message!.data), 'a');
+}
+
+/** A subscriber holds one message that fills its buffer, although it would take more. */
+async function bufferedBytes(t: Talk): Promise<void> {
+  const client = await t.world.connect(mqtt);
+  await client.create(t.name);
+  await client.send(t.name, [{ body: '.'.repeat(KIB + 1) }, ...messages('b c d')]);
+  const consumer = await client.consume(t.name, { prefetch: 10 });
+  const first = await t.take('The large message', consumer, 1);
+  await checkHeld(t, mqtt.channelOf(t.name), 1);
+  await consumer.ack(first);
+  await t.take('The next message', consumer, 1);
+}
+
+/** The third message with QoS 2 that waits for its PUBREL ends the connection, and is not delivered. */
+async function unreleasedPublishes(t: Talk): Promise<void> {
+  const client = await t.world.connect(mqtt);
+  const reader = await client.open();
+  await reader.subscribe(t.name, 0);
+  const sender = await client.open();
+  const packets = messages('a b c').map((one, i) => ({
+    ...encodePublish(t.name, { ...one, qos: 2 }),
+    messageId: i + 1,
+  }));
+  // In one write, the library cannot release a message before the broker has read the next one.
+  sender.mqtt.stream.write(Buffer.concat(packets.map((one) => generate(one, { protocolVersion: 5 }))));
+  await refuses('A third unreleased message', sender.roundTrip(), /More than 2 QoS 2 messages/);
+  await client.send(t.name, messages('end'));
+  await t.gets('The subscriber', reader.inbox, 'a b end');
+}
+
+/** Only the first topic gets an alias, although the subscriber allows more. */
+async function topicAliases(t: Talk): Promise<void> {
+  const client = await t.world.connect(mqtt);
+  const reader = await client.open({ properties: { topicAliasMaximum: 10 } });
+  await reader.subscribe(`${t.name}/#`, 0);
+  for (const key of 'ab') await client.send(t.name, messages(key, { key }));
+  const got = await t.gets('Two topics', reader.inbox, 'a b');
+  check(
+    'Their aliases',
+    got.map(({ packet }) => packet.properties?.topicAlias),
+    [1, undefined],
+  );
+}
+
 function logHolds(t: Talk, client: Client, name: string, first: string): Promise<void> {
   return t.world.until(`${name} to begin with ${first}`, async () =>
     bodies(await takeFromLog(t.world, client, name, 1))[0]!.startsWith(first),
@@ -136,6 +193,10 @@ export const LIMITS: readonly Probe[] = [
   heldLimit('CONNECTORS_PUB_SUB_MAX_OUTSTANDING_MESSAGES', 2, pubSub, 10),
   heldLimit('CONNECTORS_MQTT_CAPABILITIES_MAX_INFLIGHT', 2, mqtt, 10),
   probe({ CONNECTORS_AMQP_MAX_UNACKED: 2 }, unackedWithoutPrefetch),
+  probe({ CONNECTORS_PUB_SUB_MAX_CONCURRENT_POLLS: 1 }, waitingPulls),
+  probe({ CONNECTORS_MQTT_MAX_BUFFERED_BYTES: KIB }, bufferedBytes),
+  probe({ CONNECTORS_MQTT_CAPABILITIES_RECEIVE_MAXIMUM: 2 }, unreleasedPublishes),
+  probe({ CONNECTORS_MQTT_CAPABILITIES_TOPIC_ALIAS_MAXIMUM: 1 }, topicAliases),
   probe({ CONNECTORS_MQTT_MAX_QUEUED_BYTES: 2 * KIB }, queuedBytes),
   probe(
     { CONNECTORS_MQTT_MAX_RETAINED_MESSAGES: 2, CONNECTORS_MQTT_MAX_RETAINED_BYTES: 4 * KIB },
@@ -173,10 +234,22 @@ function rateLimit(settings: Probe['settings'], protocol: Protocol, count: numbe
   });
 }
 
-/** The two clients are different users. */
+/** A user without a limit of bytes sends again at once, after a minute's worth of the others' rate. */
+async function exemptUser(t: Talk): Promise<void> {
+  const client = await t.world.connect({
+    connect: (broker) =>
+      sqs.connect({ port: (name) => broker.port(name), login: { user: 'exempt', token: 'any' } }),
+  });
+  await client.create(t.name);
+  for (const body of ['.'.repeat(600 * KIB), 'next']) await client.send(t.name, [{ body }]);
+  check('Stored messages', await t.count(sqs.channelOf(t.name)), 2);
+}
+
+/** The clients are different users. */
 export const RATES: readonly Probe[] = [
   rateLimit({ QUOTAS_MESSAGES_PER_SECOND: 2 }, pubSub, 120, 1),
   rateLimit({ QUOTAS_BYTES_PER_SECOND: 10 * KIB }, sqs, 1, 600 * KIB),
+  probe({ QUOTAS_USERS: [{ name: 'exempt', bytesPerSecond: 0 }] }, exemptUser),
 ];
 
 export const FULL_DISK: readonly Probe[] = [
