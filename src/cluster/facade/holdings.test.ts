@@ -225,6 +225,27 @@ it('ends the consumers of a node whose term has ended, because a leader before t
   await vi.waitFor(() => expect(ends).toEqual(['lease-lost']), PATIENTLY);
 });
 
+it.each(['a settlement', 'a confirmation'])(
+  'keeps the consumers of a node whose term has ended if the leader has answered %s in the next term',
+  async (call) => {
+    const { gateway, fill, events, stallJournal } = await start();
+    const { holdings } = gateway.node.broker;
+    await fill('a', 'b');
+    const { got, has, ends } = consume(gateway, { credit: 1 });
+    await has('a');
+    Object.assign(gateway.coordinator.leaseTerm, { term: 2 });
+    if (call === 'a confirmation') await holdings.confirm(1);
+    stallJournal();
+    // The node acknowledges a delivery without a lease itself, and that gets no answer.
+    if (call === 'a confirmation')
+      await gateway.broker.receive({ channel, max: 1, waitMs: 0, dispatchMode: { kind: 'auto' } });
+    else await gateway.broker.settle({ tokens: got, settlement: ACK });
+    await events['a crash']();
+    await holdings.confirm(1);
+    expect(ends).toEqual([]);
+  },
+);
+
 describe('the leader requeues, without counting the delivery,', () => {
   it('what a node held that crashes after reclaiming it', async () => {
     const { gateway, other, fill, events } = await start();

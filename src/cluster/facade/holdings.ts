@@ -15,7 +15,7 @@ import type { Coordinator } from '../contract.js';
 const CONFIRM_AFTER_MS = 250;
 
 export interface HoldingsParts extends LostLeasesParts {
-  readonly coordinator: Pick<Coordinator, 'self' | 'leaseTerm'>;
+  readonly coordinator: Pick<Coordinator, 'self' | 'leaseTerm' | 'hasLease'>;
   readonly routes: Routes;
   readonly locks: TrackedLocks;
   readonly leads: (partition: number) => boolean;
@@ -59,7 +59,7 @@ export class Holdings {
   readonly #ending = new Set<Promise<unknown>>();
   /** By partition: resolves when the answer to the last claim has been handled. */
   readonly #claims: Promise<void>[] = [];
-  /** By partition: this node's term when its last claim was answered. */
+  /** By partition: this node's latest term in which a leader with its claim has answered. */
   readonly #terms: number[] = [];
   readonly #lost: LostLeases;
   #claimCount = 0;
@@ -128,13 +128,18 @@ export class Holdings {
     if (settlement.kind === 'extend' && !(settlement.leaseMs > 0)) return answer;
     const claims = this.#claimCount;
     const { reissues } = this.#lost;
+    const term = this.#validTerm;
     const onAnswer = (result: SettleResult): SettleResult => {
       const refused = result.refused.length === 0 ? undefined : new Set(result.refused);
       const applied = refused === undefined ? tokens : tokens.filter((_, i) => !refused.has(i));
       // A stored extension must still follow the earlier ones that a claim repeats.
       if (durable && settlement.kind !== 'extend') this.#forget(applied);
-      // If a claim was made meanwhile, a former leader may have given the answer.
-      else this.#settled(request, this.#forget(applied, true), claims === this.#claimCount);
+      else {
+        const leases = this.#forget(applied, true);
+        for (const { partition } of leases.keys()) this.#answeredIn(term, partition);
+        // If a claim was made meanwhile, a former leader may have given the answer.
+        this.#settled(request, leases, claims === this.#claimCount);
+      }
       return result;
     };
     const onFailure = (caught: unknown): SettleResult => {
@@ -174,7 +179,9 @@ export class Holdings {
     const call = async (partition: Partition): Promise<void> => {
       const unconfirmed = this.#unconfirmed.get(number);
       const asked = [...(unconfirmed ?? [])];
+      const term = this.#validTerm;
       await partition.confirm(asked.flatMap(({ request = [], isApplied }) => (isApplied ? [] : request)));
+      this.#answeredIn(term, number);
       for (const one of asked) unconfirmed?.delete(one);
       if (this.#unconfirmed.get(number)?.size === 0) this.#unconfirmed.delete(number);
     };
@@ -186,6 +193,21 @@ export class Holdings {
   close(): void {
     this.#isClosed = true;
     for (const timer of this.#timers.values()) timer.cancel();
+  }
+
+  /** This node's term, or 0 without a node lease, when a new leader might not wait for its claim. */
+  get #validTerm(): number {
+    const { coordinator } = this.#parts;
+    return coordinator.hasLease === false ? 0 : coordinator.leaseTerm.term;
+  }
+
+  /** Notes that the leader has answered a call of this term. A link can outlast a term, which must not look like an absence at the next claim. */
+  #answeredIn(term: number, partition: number): void {
+    if (term <= (this.#terms[partition] ?? term)) return;
+    // The answer to the last claim must still be compared with the earlier term.
+    void this.#claims[partition]?.then(
+      () => (this.#terms[partition] = Math.max(term, this.#terms[partition] ?? 0)),
+    );
   }
 
   #queueOf(channel: ChannelName): HeldQueue | undefined {
