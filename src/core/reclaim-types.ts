@@ -43,6 +43,8 @@ export interface NodeLeases {
   ): readonly LeaseToken[];
   /** A lease is endless if it has neither a deadline nor a lock. */
   find(test: (holder: LeaseHolder, isEndless: boolean) => boolean): readonly LeaseToken[];
+  /** Whether the token names an endless lease that this node does not hold. After a crash, two nodes can have the same token. */
+  isForeign(node: string, token: LeaseToken): boolean;
   /** Requeues the endless leases that nobody has reclaimed. */
   requeueRest(): void;
 }

@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { passTime } from '../../../test/support/harness/finish.js';
+import type { BrokerError } from '../../core/errors.js';
 import { type NodeStream } from '../../core/ports/placement.js';
 import type { Delivery } from '../../core/queue-types.js';
 import {
@@ -108,11 +109,12 @@ describe('a lease that a new leader grants with the token of a lost one', () => 
   const NACK = { kind: 'nack', cause: 'failed', to: 'head' } as const;
 
   /** The crashed leader has not stored the delivery, and the next one has given this node up. */
-  async function loseLease() {
+  async function loseLease(isSettled = false) {
     const world = await start();
     const { gateway, successor, clock, faults, get, crash } = world;
     faults.holdCommits = true;
     const lost = await get();
+    if (isSettled) await world.broker.settle({ tokens: lost, settlement: ACK });
     gateway.bus.isIsolated = true;
     gateway.bus.cut();
     crash();
@@ -145,6 +147,31 @@ describe('a lease that a new leader grants with the token of a lost one', () => 
     const refusal = receiving.then(() => ({ refused: [0] }));
     await holdings.settling({ tokens: lost, settlement: NACK }, refusal);
     expect(await broker.settle({ tokens: await receiving, settlement: NACK })).toEqual({ refused: [] });
+  });
+
+  it.each<[string, (broker: World['broker'], tokens: readonly Delivery[]) => Promise<unknown>]>([
+    ['an acknowledgement', (broker, tokens) => broker.settle({ tokens, settlement: ACK })],
+    ['a requeue', (broker, tokens) => broker.settle({ tokens, settlement: NACK })],
+    ['a rejection', (broker, tokens) => broker.settle({ tokens, settlement: { kind: 'reject' } })],
+    ['a commit', (broker, [token]) => broker.commit({ settlements: [{ token: token!, settlement: ACK }] })],
+  ])('stays with its holder when %s of the lost one arrives from another node', async (what, settle) => {
+    const { broker, successor, lost, reconnect } = await loseLease();
+    const tokens = await successor.broker.receive(request);
+    const late = settle(broker, lost);
+    reconnect();
+    // A refused requeue is no error, because the message has been requeued.
+    expect(await late.catch((error: unknown) => (error as BrokerError).kind)).toEqual(
+      what === 'a requeue' ? { refused: [0] } : 'lease-lost',
+    );
+    expect(await successor.broker.settle({ tokens, settlement: ACK })).toEqual({ refused: [] });
+  });
+
+  it("stays with its holder when another node's claim repeats a settlement of the lost one", async () => {
+    const { gateway, successor, reconnect } = await loseLease(true);
+    const tokens = await successor.broker.receive(request);
+    reconnect();
+    await gateway.node.broker.holdings.confirm(1);
+    expect(await successor.broker.settle({ tokens, settlement: ACK })).toEqual({ refused: [] });
   });
 
   it('can be requeued by a background worker', async () => {

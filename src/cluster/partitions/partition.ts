@@ -101,7 +101,9 @@ export interface Partition extends Pick<Broker, Operations> {
 
 /** A partition as its leader serves it to other nodes. */
 export interface LedPartition extends Partition {
-  readonly leases: Pick<NodeLeases, 'assign' | 'find'>;
+  readonly leases: Pick<NodeLeases, 'assign' | 'find' | 'isForeign'>;
+  /** It still waits for the nodes' claims. */
+  readonly isTakingOver?: boolean;
   /** The node is stopping, and stores no more messages. */
   readonly isDraining?: boolean;
 }

@@ -5,7 +5,7 @@ import { nextTurn } from '../../base/turn.js';
 import { NumberMap } from '../../base/number-map.js';
 import { BrokerError } from '../../core/errors.js';
 import type { SubscribeRequest } from '../../core/log-types.js';
-import type { Delivery, LeaseToken, SendOutcome } from '../../core/queue-types.js';
+import type { Delivery, LeaseToken, SendOutcome, SettleRequest } from '../../core/queue-types.js';
 import {
   CONSUMER_RETURN_MS,
   NotHere,
@@ -83,6 +83,8 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   #state: 'serving' | 'away' | 'ended' | 'left' = 'serving';
   /** The caller, from its first claim. */
   #node: string | undefined;
+  /** Its first claim has named leases after the take-over, so their tokens may belong to other nodes by now. */
+  #mayHaveLostLeases = false;
   #awayTimer: Timer | undefined;
   #hasSentEnd = false;
   /** Its node has attached again. */
@@ -132,10 +134,13 @@ export class ServedPartition implements SessionListener, ConsumerHost {
 
   /** The node's first claim takes over what it held in its earlier attachments. The rest of that never reached it, and is requeued. */
   async reclaim(claim: Claim): Promise<ClaimAnswer | undefined> {
-    if (this.#node !== undefined) return this.partition.confirm(claim.settled).then(() => undefined);
+    const ownSettled = (): SettleRequest[] => claim.settled.map((request) => this.#withoutForeign(request));
+    if (this.#node !== undefined) return this.partition.confirm(ownSettled()).then(() => undefined);
     this.#node = claim.node;
+    this.#mayHaveLostLeases =
+      this.partition.isTakingOver !== true && claim.held.length + claim.settled.length > 0;
     const holder: Holder = { node: claim.node, attachment: this, causeOfExpiry: this.#causeOfExpiry };
-    const claimed = this.partition.reclaim(claim, holder);
+    const claimed = this.partition.reclaim({ ...claim, settled: ownSettled() }, holder);
     for (const lock of claim.locks) this.locks.track(lock);
     const attachments = this.#earlierAttachments().filter((one) => !one.#isReplaced);
     for (const earlier of attachments) {
@@ -180,9 +185,11 @@ export class ServedPartition implements SessionListener, ConsumerHost {
       case Ask.receive:
         this.#receive(id, r);
         return;
-      case Ask.settle:
-        this.#answer(id, partition.settle({ ...readSettle(r, this.#names), call }), answers.writeSettled);
+      case Ask.settle: {
+        const request = this.#withoutForeign({ ...readSettle(r, this.#names), call });
+        this.#answer(id, partition.settle(request), answers.writeSettled);
         return;
+      }
       case Ask.append: {
         const events = readMessages(r, this.#names);
         const createMissing = r.u8() === 1;
@@ -201,14 +208,26 @@ export class ServedPartition implements SessionListener, ConsumerHost {
         this.#answer(id, this.#subscriptions.next(r.varint(), readNumber(r)), answers.writeEvents);
         return;
       case Ask.commit: {
-        const commit = { ...readCommit(r, this.#names), call };
-        const committed = this.#store(() => partition.commit(commit));
+        const commit = readCommit(r, this.#names);
+        const settlements = commit.settlements?.map((one) => ({ ...one, token: this.#ownToken(one.token) }));
+        const committed = this.#store(() => partition.commit({ ...commit, settlements, call }));
         this.#answer(id, committed, (w, { sent }, names) => answers.writeOutcomes(w, sent, names));
         return;
       }
       default:
         this.#plainCall(kind, id, r);
     }
+  }
+
+  #withoutForeign(request: SettleRequest): SettleRequest {
+    if (!this.#mayHaveLostLeases) return request;
+    return { ...request, tokens: request.tokens.map((token) => this.#ownToken(token)) };
+  }
+
+  /** Keeps a node that was given up from ending the lease of a message's next holder. No delivery has attempt 0, so it is refused. */
+  #ownToken(token: LeaseToken): LeaseToken {
+    const isForeign = this.#mayHaveLostLeases && this.partition.leases.isForeign(this.#node ?? '', token);
+    return isForeign ? { ...token, attempt: 0 } : token;
   }
 
   #plainCall(kind: number, id: number, r: ByteReader): void {

@@ -98,6 +98,12 @@ export class HeldLeases implements NodeLeases {
     );
   }
 
+  isForeign(node: string, { channel, sequence }: LeaseToken): boolean {
+    const groupedQueue = this.#core.queues.byName.get(channel)?.groupedQueue;
+    const slot = groupedQueue?.inFlight.get(sequence);
+    return slot !== undefined && this.#isEndless(slot) && groupedQueue?.nodeHolders?.get(slot)?.node !== node;
+  }
+
   requeueRest(): void {
     const store = this.#core.queues;
     this.#isTakingOver = false;
