@@ -166,6 +166,16 @@ groups:
             Run `polymq cluster status` against this node. Check its connection to NATS. If you configured NATS yourself, list
             every server in NATS_MONITOR_URL.
 
+      - alert: PolymqDeclarationSkipped
+        expr: max by (job, declaration) (polymq_cluster_declaration_skipped) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The cluster {{ $labels.job }} serves without the declaration {{ $labels.declaration }}.'
+          description: >-
+            Run `polymq cluster status`, which gives the reason. Correct the configuration and restart the nodes one by one, or
+            delete the resource that conflicts with it. The leader tries again every 30 seconds.
+
       - alert: PolymqConsumerLag
         expr: polymq_kafka_group_lag > 1000 and deriv(polymq_kafka_group_lag[15m]) > 0
         for: 5m

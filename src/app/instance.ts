@@ -49,12 +49,19 @@ export interface InstanceParts {
   readonly limits?: Partial<CoreLimits> | undefined;
   /** The node has run before in this process, so its settings are right: it retries joining after any error. */
   readonly isPatient?: boolean;
+  /** The same object for all instances of one process, so that a node which has served is never refused when it joins again. */
+  readonly passedCheck?: PassedCheck;
   /** Wait for NATS at the first start too. By default an unreachable NATS is an error, because a library's caller sees no log. */
   readonly waitsForNats?: boolean;
   /** Called when a cluster node starts to forward connections to the leader. */
   readonly onStandby?: () => void;
   /** Called when a client asks the broker to stop. By default the instance stops itself. */
   readonly onStopRequest?: () => void;
+}
+
+/** Has the fingerprint of a cluster node's configuration once its declarations have passed their check. */
+export interface PassedCheck {
+  fingerprint?: string;
 }
 
 /** A broker that has not started yet. `stop` may be called at any time. */

@@ -1,10 +1,12 @@
 import { realTime } from '../base/clock.js';
 import { deferred } from '../base/deferred.js';
 import type { Address } from '../connectors/kit/connector.js';
+import { applyOrFail } from '../connectors/kit/declaration-steps.js';
 import type { InitProgress, InitScript } from '../connectors/kit/lifetime.js';
 import { openBroker, type OpenBroker } from '../core/broker.js';
 import type { Journal } from '../core/ports/journal.js';
 import type { MessageEvents } from '../core/ports/observer.js';
+import { NO_DEFINITIONS, type Definitions } from '../core/recovery/definitions.js';
 import type { StrictHit } from '../core/strict/strict-mode.js';
 import { hasInitScripts } from '../ops/config/init-scripts.js';
 import { readiness, type Phase } from '../ops/health.js';
@@ -13,6 +15,7 @@ import type { Traces } from '../ops/trace/traces.js';
 import { coreLimits } from './core-limits.js';
 import { started, type Instance, type InstanceParts, type RunningBroker } from './instance.js';
 import { openJournal } from './store/journal.js';
+import { hasDeclarations } from './serving/connectors.js';
 import { Lifecycle, type Stage } from './serving/lifecycle.js';
 import { withReleasedNames, type PublicBroker } from './released-names.js';
 import type { ApiSources } from './serving/api-port.js';
@@ -146,7 +149,9 @@ export class SingleNodeRoot implements Instance, RunningBroker {
     return {
       name: 'broker',
       start: async () => {
+        let definitions = (): Definitions => NO_DEFINITIONS;
         this.#broker = await openBroker({
+          beforeReplay: (read) => (definitions = read),
           journal: started(this.#journal),
           clock: this.#serving.clock,
           ids,
@@ -157,11 +162,19 @@ export class SingleNodeRoot implements Instance, RunningBroker {
           limits: { ...coreLimits(config), ...limits },
         });
         this.#hasStoredData = started(this.#journal).position > 0;
+        await this.#rehearse(definitions);
         this.#serving.serve(this.#broker);
         await this.#serving.memory.whileStarting(() => this.#serving.setAliases());
       },
       stop: async () => this.#broker?.close(),
     };
+  }
+
+  /** Applies the declarations to a copy first, so that a start which fails for one of them has applied none. */
+  async #rehearse(definitions: () => Definitions): Promise<void> {
+    if (this.config.store.engine === 'memory' || !hasDeclarations(this.config)) return;
+    const { rehearse } = await import('./serving/rehearsal.js');
+    await rehearse({ ...this.#parts, definitions: definitions(), hasSurvivors: false }, applyOrFail);
   }
 
   /** Runs when every port is open. The broker reports that it is ready only afterwards. */

@@ -11,6 +11,7 @@ import type { PeerPartitions } from './ports/peer-partitions.js';
 import type { Leadership } from './ports/leadership.js';
 import type { CountedEvent } from './queue/state/counted-events.js';
 import type { ResourceAlarm } from './queue-types.js';
+import type { Definitions } from './recovery/definitions.js';
 import type { Snapshot } from './recovery/snapshot.js';
 import type { RegistryEntry } from './registry/types.js';
 import type { Faults } from './faults/faults.js';
@@ -50,6 +51,10 @@ export interface BrokerOptions {
   readonly inheritsLeases?: boolean;
   /** The broker starts when this resolves. Until then it expires and moves nothing, so the state can be read over many turns. */
   readonly afterReplay?: ((state: ReplayedState) => Promise<void>) | undefined;
+  /** Called before the replay, with a reader of the definitions that have been replayed. A follower has no other view of them. */
+  readonly beforeReplay?: ((definitions: () => Definitions) => void) | undefined;
+  /** What a broker on an empty journal in memory begins with. See `loadDefinitions`. */
+  readonly definitions?: Definitions;
 }
 
 /** The channels, aliases and records of a broker that has replayed its journal. */

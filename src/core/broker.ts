@@ -2,6 +2,7 @@ import { BrokerLife } from './broker-life.js';
 import type { BrokerOptions, OpenBroker } from './broker-types.js';
 import { LocalBroker } from './local-broker.js';
 import type { OutboxRouter } from './outbox/outbox-router.js';
+import { definitionsOf, loadDefinitions } from './recovery/definitions.js';
 
 export type { BrokerStats, BrokerOptions, OpenBroker } from './broker-types.js';
 
@@ -10,6 +11,8 @@ export async function openBroker(options: BrokerOptions): Promise<OpenBroker> {
   const { journal, afterReplay } = options;
   const life = new BrokerLife(options);
   try {
+    if (options.definitions !== undefined) loadDefinitions(life, options.definitions);
+    options.beforeReplay?.(() => definitionsOf(life));
     await life.recover(
       options.peerPartitions === undefined ? undefined : await loadOutboxRouter(),
       afterReplay && (() => afterReplay(new LocalBroker(life))),

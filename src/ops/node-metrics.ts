@@ -44,6 +44,15 @@ export function clusterMetrics(metrics: MetricSet, status: () => ClusterStatus):
       .members.filter(({ role }) => role === 'standby' || role === 'loading')
       .map(({ id, host, lag }) => ({ labels: { member: id, host }, value: lag })),
   );
+  metrics.gauge(
+    'cluster_declaration_skipped',
+    "1 for each declaration that this node, as the controller's leader, could not apply.",
+    () => {
+      const { node, skippedDeclarations: skipped } = status();
+      const own = skipped?.node === node ? skipped.declarations : [];
+      return own.map(({ place }) => ({ labels: { declaration: place }, value: 1 }));
+    },
+  );
   clusterHealthMetrics(metrics, status);
   if (status().partitions !== undefined) partitionMetrics(metrics, status);
 }

@@ -28,6 +28,7 @@ import { joinCluster, type Cluster } from './join.js';
 import { createJournalCache } from './journal-cache.js';
 import { natsFileExpiries } from './nats-files.js';
 import { peersOn } from './peers.js';
+import type { SkippedDeclarations } from './skipped-declarations.js';
 import type { StandbyListeners } from './standby/listeners.js';
 import type { Admit } from './standby/options.js';
 import { waitToJoin } from './wait-to-join.js';
@@ -37,6 +38,7 @@ import { holderOf } from '../../base/memory/holder.js';
 type MembershipParts = InstanceParts & {
   readonly serving: Serving;
   readonly election: ControllerElection;
+  readonly skipped: SkippedDeclarations;
   readonly about: () => MemberAbout;
 };
 
@@ -72,13 +74,16 @@ export class Membership {
   status(): ClusterStatus {
     const { leadership } = this.#parts.election;
     const { clusterId } = this.cluster.inventory;
+    const members = this.cluster.coordinator.members();
+    const skippedDeclarations = this.#parts.skipped.status(this.#id, members);
     return {
       ...(clusterId !== 0 && { id: formatClusterId(clusterId) }),
       node: this.#id,
       ...(leadership && { leaseLeftMs: Math.round(leadership.leaseLeftMs) }),
       // A role arrives as text from the other node.
-      members: this.cluster.coordinator.members().map(memberStatusOf) as ClusterStatus['members'],
+      members: members.map(memberStatusOf) as ClusterStatus['members'],
       health: this.cluster.health.current(),
+      ...(skippedDeclarations && { skippedDeclarations }),
     };
   }
 

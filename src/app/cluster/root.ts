@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
+import { definitionsInCatalog } from '../../cluster/catalog/definitions.js';
 import { partitionCountIn } from '../../cluster/catalog/records.js';
 import type { MemberAbout } from '../../cluster/contract.js';
 import { closedOrCutOff } from '../../cluster/cut-off.js';
@@ -13,6 +14,7 @@ import type { Address, Connector } from '../../connectors/kit/connector.js';
 import { openBroker } from '../../core/broker.js';
 import { BrokerError } from '../../core/errors.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
+import type { Definitions } from '../../core/recovery/definitions.js';
 import type { Phase } from '../../ops/health.js';
 import { registerControllerTranslators, runsOnController, isShared } from '../serving/connectors.js';
 import {
@@ -44,7 +46,9 @@ import {
 } from './departure.js';
 import { withInterimProbes } from './interim-probes.js';
 import { Membership, requirePartitions } from './membership.js';
+import { NodeDeclarations } from './node-declarations.js';
 import { SelfChecks } from './self-checks.js';
+import { SkippedDeclarations } from './skipped-declarations.js';
 
 /** How often a starting node checks whether it can go on. */
 const POLL_MS = 20;
@@ -63,13 +67,18 @@ export class ClusterRoot implements Instance, RunningBroker {
   readonly #election: ControllerElection;
   readonly #membership: Membership;
   readonly #checks: SelfChecks;
+  readonly #declarations: NodeDeclarations;
   readonly #life: Lifecycle;
+  /** Only with one partition: reads the definitions of this node's latest replica. */
+  #replayed: (() => Definitions) | undefined;
   /** Only with several partitions. */
   #node: ClusterNode | undefined;
   /** Set when this node leads the controller partition and its connectors have begun to take over. */
   #controller: Opened | undefined;
   /** Resolves when this node serves as the controller's leader. Rejects when it never will. */
   #takingOver = Promise.resolve();
+  /** This node has checked what it would do as the controller's leader. */
+  #isChecked = false;
   #stopping: Promise<void> | undefined;
   /** The grace period of the stop, if this node was serving. */
   #graceMs = 0;
@@ -84,15 +93,28 @@ export class ClusterRoot implements Instance, RunningBroker {
       led: () => this.#node?.own.all() ?? (this.#controller === undefined ? [] : [this.#controller]),
       partitionCount: () => this.#node?.partitionCount ?? 1,
     };
-    const election = new ControllerElection({ isGateway: config.nats.gateway, mayLead: checks.mayLead });
+    const skipped = new SkippedDeclarations({
+      leads: () => this.#stopping === undefined && this.#election.leadership?.held === true,
+      changed: () => this.#membership.cluster.coordinator.announce(),
+      clock,
+      log,
+    });
+    serving.applyDeclarations = skipped.apply;
+    this.#declarations = new NodeDeclarations(parts, skipped);
+    const election = new ControllerElection({
+      isGateway: config.nats.gateway,
+      mayLead: checks.mayLead,
+      isChecked: () => this.#isChecked,
+    });
     const about = (): MemberAbout => ({
       ...election.about(),
       ...checks.about(),
+      ...skipped.about(),
       ...this.#membership.about(),
       ...this.#node?.about(),
       ...this.#aboutEndpoints(),
     });
-    const membership = new Membership({ ...parts, clock, log, serving, election, about });
+    const membership = new Membership({ ...parts, clock, log, serving, election, skipped, about });
     this.config = config;
     this.#parts = parts;
     this.#clock = clock;
@@ -277,6 +299,7 @@ export class ClusterRoot implements Instance, RunningBroker {
             openBroker({
               ...request,
               ...options,
+              beforeReplay: (definitions) => (this.#replayed = definitions),
               memory: this.#serving.memory,
               storageQuotas: this.#serving.storageQuotas,
               limits: { ...clusterLimits(config), ...limits },
@@ -290,6 +313,7 @@ export class ClusterRoot implements Instance, RunningBroker {
       },
       stop: async () => {
         this.#election.cancel();
+        this.#declarations.skipped.stop();
         await this.#awaitConnectors(this.#takingOver).catch(() => undefined);
         if (this.#node !== undefined) await this.#node.close();
         else if (this.#controller !== undefined)
@@ -304,13 +328,25 @@ export class ClusterRoot implements Instance, RunningBroker {
   async #startConnectors(): Promise<void> {
     const node = this.#node;
     if (node === undefined) {
+      await this.#until(() => this.#election.hasPresentState);
+      await this.#checkAsLeader(started(this.#replayed)());
       await Promise.race([this.#election.leading, this.#election.failed]);
       return (this.#takingOver = this.#takeOver());
     }
     await this.#until(() => node.access.isCurrent);
+    await this.#checkAsLeader(definitionsInCatalog(node.access.catalog));
     await this.#membership.prepareForwarding();
     await registerControllerTranslators(node.broker, this.config);
     await this.#serving.startConnectors((name) => !runsOnController(name));
+  }
+
+  /** Rejects if this node could not do what the controller's leader does. It reports ready only afterwards. */
+  async #checkAsLeader(definitions: Definitions): Promise<void> {
+    const { coordinator } = this.#membership.cluster;
+    this.#serving.security.requireUsersEnforced(definitions.records);
+    await this.#declarations.check(coordinator, definitions);
+    this.#isChecked = true;
+    coordinator.announce();
   }
 
   /** Waits until this node leads the controller partition, and then starts what runs only there. */
@@ -342,6 +378,7 @@ export class ClusterRoot implements Instance, RunningBroker {
       if (!hasRoutes) this.#membership.acceptForwarded();
     });
     if (node !== undefined && hasRoutes) this.#membership.acceptForwarded();
+    await this.#declarations.onApplied((node ?? controller).broker);
   }
 
   /** Starts last, because the partitions, calls and connections that other nodes hand to this one need every connector. */

@@ -2,6 +2,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, delimiter, join, resolve, dirname } from 'node:path';
 import type { Environment } from '../../input/files/variables.js';
 import type { InitProgress, InitScript } from '../../connectors/kit/lifetime.js';
+import type { InitScriptsConfig } from '../../ops/config/init-scripts.js';
 import type { RunningBroker } from '../instance.js';
 import { clientSetup } from './client-setup.js';
 import { problemOf } from './script-problem.js';
@@ -41,11 +42,8 @@ export async function runInitScripts(
   progress: InitProgress,
   options: Pick<ScriptOptions, 'signal' | 'clock' | 'log'>,
 ): Promise<void> {
-  const { path: folder, optionalPaths, timeoutSeconds } = running.config.initScripts;
-  const optional = optionalPaths.split(',').map((one) => one.trim());
-  const files = [...optional.filter((one) => existsSync(one)), ...(folder === '' ? [] : [folder])].flatMap(
-    scriptsIn,
-  );
+  const { timeoutSeconds } = running.config.initScripts;
+  const files = findInitScripts(running.config.initScripts);
   const scripts = new Map<string, InitScript>(
     files.map((file) => [file, { name: basename(file), state: 'waiting' }]),
   );
@@ -65,6 +63,12 @@ export async function runInitScripts(
       log.error(problemOf({ ...script, name: path }) ?? '');
     }
   }
+}
+
+/** The scripts in the order in which they run. Throws if the configured folder cannot be read. */
+export function findInitScripts({ path, optionalPaths }: InitScriptsConfig): readonly string[] {
+  const optional = optionalPaths.split(',').map((one) => one.trim());
+  return [...optional.filter((one) => existsSync(one)), ...(path === '' ? [] : [path])].flatMap(scriptsIn);
 }
 
 function scriptsIn(folder: string): readonly string[] {

@@ -38,6 +38,14 @@ export function enabledConnectors(config: Config): readonly Descriptor[] {
   );
 }
 
+/** Whether the configuration has anything that the controller's leader applies or opens. */
+export function hasDeclarations(config: Config): boolean {
+  return (
+    config.aliases.length + config.routes.length > 0 ||
+    enabledConnectors(config).some((one) => one.code.hasDeclarations(config))
+  );
+}
+
 /** A start asks for each connector's listeners many times, and each answer looks at all other connectors. */
 const listenersByConfig = new WeakMap<Config, Map<Descriptor, readonly ListenerDescription[]>>();
 

@@ -2,6 +2,7 @@ import { prefixFinder } from '../../connectors/kit/channel-prefixes.js';
 import { createClients } from '../../connectors/kit/access/clients.js';
 import type { Connector, ConnectorContext } from '../../connectors/kit/connector.js';
 import { installHooks, type HookTargets } from '../../connectors/kit/core-hooks.js';
+import type { ApplyDeclarations } from '../../connectors/kit/declaration-steps.js';
 import type { Config } from '../settings.js';
 import {
   CHANNELS,
@@ -14,7 +15,10 @@ import { plannedListeners } from './listeners.js';
 import { HostedConnector } from '../../connectors/kit/hosting/hosted-connector.js';
 
 /** What the composition root has for its connectors. */
-export type ConnectorHost = HookTargets & Omit<ConnectorContext, 'ownBroker' | 'clients' | 'prefixOf'>;
+export type ConnectorHost = HookTargets &
+  Omit<ConnectorContext, 'ownBroker' | 'clients' | 'prefixOf'> & {
+    readonly applyDeclarations: ApplyDeclarations;
+  };
 
 /** Lets the topics of the `wanted` connectors that are disabled reach their subscriptions. */
 export async function keepDisabledFanOuts(
@@ -34,7 +38,7 @@ export async function openConnector(
   host: ConnectorHost,
 ): Promise<Connector> {
   const { name, channels, code } = descriptor;
-  const { broker, gate, ...shared } = host;
+  const { broker, gate, applyDeclarations, ...shared } = host;
   const context: ConnectorContext = {
     ...shared,
     ownBroker: broker,
@@ -59,6 +63,7 @@ export async function openConnector(
     isNeededAtStart: code.hasDeclarations(config) || isBridged || isCalledByPeers,
     leadsAtStart: !isPartitioned || descriptor.runsOn === 'controller',
     load: () => code.load(config, isPartitioned),
+    applyDeclarations,
     install: (hooks) => installHooks(host, hooks, channels),
     installTranslators: async () => registerTranslators(broker, await descriptor.loadStored()),
     announce: (address) => descriptor.announce?.(config, address, context.log),

@@ -10,6 +10,7 @@ import type { Lifetime } from '../../connectors/kit/lifetime.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { TopicBridge } from '../../connectors/kit/topic-bridge.js';
 import type { Gatekeeper } from '../../core/access/gatekeeper.js';
+import { USER_KIND } from '../../core/access/resource.js';
 import type { OpenBroker } from '../../core/broker-types.js';
 import type { ClusterNodes } from '../../connectors/kit/cluster-nodes.js';
 import { MessageEvents } from '../../core/ports/observer.js';
@@ -40,6 +41,7 @@ import { deferred } from '../../base/deferred.js';
 import type { StorageQuotas } from '../../core/storage-quotas/storage-quotas.js';
 import type { StorageQuotaHost } from '../../ops/storage-quota-host.js';
 import { describeError } from '../../core/errors.js';
+import { applyOrFail, type ApplyDeclarations } from '../../connectors/kit/declaration-steps.js';
 
 /** Milliseconds for the connector of this name. */
 type GraceOf = (connector: string) => number;
@@ -69,6 +71,8 @@ export class Serving {
   testApi: TestApi | undefined;
   /** Set in a cluster, before the connectors start. */
   nodes: ClusterNodes | undefined;
+  /** Every declaration passes through this. A cluster node and a check of the configuration replace it, so that they go on after a failure. */
+  applyDeclarations: ApplyDeclarations = applyOrFail;
   readonly #parts: InstanceParts;
   readonly #lifetime: Lifetime | undefined;
   readonly #bridge: TopicBridge;
@@ -106,7 +110,7 @@ export class Serving {
       () => this.#routes.waitingRoutes(),
     );
     this.backups = new Backups(parts.clock, parts.ids);
-    this.#routes = new RouteHost(parts.config.routes);
+    this.#routes = new RouteHost(parts.config.routes, (steps) => this.applyDeclarations(steps));
     const [plan] = enabledConnectors(parts.config).flatMap((one) => one.bridge?.(parts.config) ?? []);
     const [load] = enabledConnectors(parts.config).flatMap((one) => one.loadInboxReader ?? []);
     this.#bridge = { plan, ...(load && { loadReader: () => load(plan) }) };
@@ -149,25 +153,31 @@ export class Serving {
     this.#security?.reload();
   }
 
+  /** Reads the certificates, keys, policy and quotas, and contacts nobody. `securityStage` does this, and its `stop` undoes it. */
+  async loadSecurity(): Promise<Security> {
+    const { config, clock, log } = this.#parts;
+    if (config.quotas.storage.length > 0) {
+      const loaded = await import('../../ops/storage-quota-host.js');
+      const parts = { prefixes: CHANNELS, spellings: this.#credentials, log };
+      this.#storage = new loaded.StorageQuotaHost(config.quotas.storage, parts);
+    }
+    return (this.#security = await openSecurity({
+      config,
+      lists: this.#credentials,
+      clock,
+      log: log.child({ component: 'security' }),
+    }));
+  }
+
   /** Runs first, so that an invalid certificate or policy fails the start before the store is opened. */
   securityStage(): Stage {
-    const { config, clock, log } = this.#parts;
+    const { log } = this.#parts;
     return {
       name: 'security',
       start: async () => {
-        if (config.quotas.storage.length > 0) {
-          const loaded = await import('../../ops/storage-quota-host.js');
-          const parts = { prefixes: CHANNELS, spellings: this.#credentials, log };
-          this.#storage = new loaded.StorageQuotaHost(config.quotas.storage, parts);
-        }
-        this.#security = await openSecurity({
-          config,
-          lists: this.#credentials,
-          clock,
-          log: log.child({ component: 'security' }),
-        });
-        this.#security.start();
-        const { tls } = this.#security;
+        const security = await this.loadSecurity();
+        security.start();
+        const { tls } = security;
         if (tls === undefined) return;
         this.certificates.watchListeners(tls);
         this.#credentials.warnOfUncertifiedHosts(tls, log);
@@ -231,18 +241,13 @@ export class Serving {
   }
 
   /** Applies the configured aliases. They replace stored aliases of the same name. */
-  async setAliases(): Promise<void> {
-    for (const { alias, channel } of this.#parts.config.aliases) {
-      const names = { alias, channel, replace: true };
-      await setAlias(this.#serves().broker, names, undefined, CHANNELS).catch((error: unknown) => {
-        throw new Error(
-          `aliases (ALIASES): cannot make '${alias}' an alias of '${channel}': ${describeError(error)}`,
-          {
-            cause: error,
-          },
-        );
-      });
-    }
+  setAliases(): Promise<void> {
+    return this.applyDeclarations(
+      this.#parts.config.aliases.map(({ alias, channel }, i) => ({
+        place: `aliases[${i}] (${alias} to ${channel})`,
+        apply: () => setAlias(this.#serves().broker, { alias, channel, replace: true }, undefined, CHANNELS),
+      })),
+    );
   }
 
   /** Runs `start`, and then starts the routes. The connectors that it starts serve no client until then, if routes are declared. */
@@ -257,11 +262,14 @@ export class Serving {
     }
   }
 
-  /** Starts the enabled connectors that are `wanted`. */
-  async startConnectors(wanted: (name: string) => boolean = () => true): Promise<void> {
+  /** Starts the enabled connectors that are `wanted`. A check of the configuration has its own `start`, which opens no port. */
+  async startConnectors(
+    wanted: (name: string) => boolean = () => true,
+    start = (connector: Connector): Promise<readonly Address[]> => connector.start(),
+  ): Promise<void> {
     const { config, ids, log } = this.#parts;
     const { identity, tls } = this.security;
-    this.security.requireUsersEnforced(this.#serves().broker);
+    this.security.requireUsersEnforced(this.#serves().broker.registry.list(USER_KIND));
     this.security.warnOfHiddenUsers(this.#serves().broker);
     const context = {
       ...this.#serves(),
@@ -278,6 +286,7 @@ export class Serving {
       storageQuotas: this.storageQuotas,
       routesStarted: this.#routesStarted ?? this.#routes.untilDeclared(this.#serves()),
       nodes: this.nodes,
+      applyDeclarations: this.applyDeclarations,
       bridge: this.#bridge,
       identity,
       tls,
@@ -308,7 +317,7 @@ export class Serving {
       this.connectors.push(connector);
     }
     for (const connector of connectors) {
-      const bound = await connector.start().catch(cannotStart(connector));
+      const bound = await start(connector).catch(cannotStart(connector));
       this.#running.push(connector);
       this.bound(bound);
       for (const { name } of bound) this.#doors.set(name, (socket) => connector.admit(name, socket));

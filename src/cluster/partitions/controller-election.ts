@@ -23,7 +23,7 @@ const HEAD_START_MS = 2 * POLL_MS;
 /** How often a stopping leader checks whether a follower has caught up. */
 const SUCCESSOR_POLL_MS = 20;
 
-/** `loading`: the follower has not caught up yet. */
+/** `loading`: the follower has not caught up yet, or has not checked its configuration. */
 export type FollowerPhase = 'loading' | 'standby' | 'draining';
 
 export interface ElectionParts extends Pick<
@@ -38,6 +38,14 @@ export interface ElectionParts extends Pick<
   readonly monotonicMs: () => number;
 }
 
+interface ElectionRules {
+  readonly isGateway: boolean;
+  /** While this is false, the node only follows. It reports itself as a gateway, so that nodes of any release do not wait for it. */
+  readonly mayLead?: () => boolean;
+  /** While this is false, the node counts as loading: it leads only if no follower is ready, because its check needs some leader. */
+  readonly isChecked?: () => boolean;
+}
+
 /**
  * Decides when this node's replica of the controller partition acquires the leadership. Every node except a gateway follows the
  * controller, and a leader stays until it stops or is fenced. A replica that fails before it serves is replaced by a new one.
@@ -45,6 +53,7 @@ export interface ElectionParts extends Pick<
 export class ControllerElection {
   readonly #isGateway: boolean;
   readonly #mayLead: () => boolean;
+  readonly #isChecked: () => boolean;
   readonly #leading = deferred<Opened>();
   readonly #failed = deferred<never>();
   readonly #lost = deferred<string>();
@@ -60,8 +69,8 @@ export class ControllerElection {
   /** Since when the partition has been seen without a leader. */
   #leaderlessSince: number | undefined;
 
-  /** While `mayLead` is false, the node only follows. It reports itself as a gateway, so that nodes of any release do not wait for it. */
-  constructor({ isGateway, mayLead = () => true }: { isGateway: boolean; mayLead?: () => boolean }) {
+  constructor({ isGateway, mayLead = () => true, isChecked = () => true }: ElectionRules) {
+    this.#isChecked = isChecked;
     this.#mayLead = mayLead;
     this.#isGateway = isGateway;
     // Only a node that is still starting listens to these.
@@ -93,7 +102,16 @@ export class ControllerElection {
 
   get phase(): FollowerPhase {
     if (this.#isCancelled) return 'draining';
-    return this.#hasCaughtUp ? 'standby' : 'loading';
+    return this.#isReady ? 'standby' : 'loading';
+  }
+
+  /** Whether this node's replica has the controller's present state: it leads, or it follows and has caught up. */
+  get hasPresentState(): boolean {
+    return this.leadership === undefined ? this.#hasCaughtUp : this.#hasLed;
+  }
+
+  get #isReady(): boolean {
+    return this.#hasCaughtUp && this.#isChecked();
   }
 
   /** Whether this node leads, and a follower will take over as soon as it resigns. */
@@ -171,7 +189,7 @@ export class ControllerElection {
   async #campaign(parts: ElectionParts): Promise<void> {
     const followers = this.#caughtUpFollowers();
     // Leave the leadership to a caught-up follower, or the whole cluster would wait for this node's replay.
-    const mayAcquire = this.#mayLead() && (this.#hasCaughtUp || followers.length === 0);
+    const mayAcquire = this.#mayLead() && (this.#isReady || followers.length === 0);
     const replica = (this.#replica ??= this.#newReplica(parts, mayAcquire));
     if (mayAcquire && replica.leadership === undefined && (await this.#isNextInLine(parts, followers)))
       await replica.acquire();

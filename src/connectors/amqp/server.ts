@@ -2,6 +2,7 @@ import { within } from '../../base/within.js';
 import type { ClientConnection } from '../../transport/net/client-connection.js';
 import type { ConnectorStatus, MetricFamily, SavedResources } from '../kit/connector.js';
 import type { CoreHooks } from '../kit/core-hooks.js';
+import type { DeclarationStep } from '../kit/declaration-steps.js';
 import type { ConnectorResources } from '../kit/resources/resources.js';
 import { ConnectorAccess } from './access/connector-access.js';
 import { rulesOf } from './rabbitmq-versions.js';
@@ -202,21 +203,31 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     return this.#cluster?.servesHere ?? true;
   }
 
-  async declare(): Promise<void> {
+  async takeOver(): Promise<void> {
     const { ownBroker: broker } = this.#context;
     if (this.#cluster !== undefined) await this.#cluster.takeOver(this.#shared);
     // Only a store from a cluster's backup or export has them.
     else if (broker.registry.hasKinds(TRANSIENT)) await dropTransient(broker);
-    const { exchanges, queues, bindings, definitionsFile, inlineDefinitions, initialVhost } =
-      this.#shared.config;
-    if (initialVhost !== '') await this.#shared.topology.vhosts.create(initialVhost);
-    if (definitionsFile !== '' || inlineDefinitions.length > 0) {
-      const { importAtStart } = await import('./management/definitions/definitions.js');
-      await importAtStart(this.#shared, this.#local);
-    }
-    if (exchanges.length + queues.length + bindings.length === 0) return;
-    const { declareTopology } = await import('./declared/topology.js');
-    await declareTopology(this.#shared);
+  }
+
+  async declarations(): Promise<readonly DeclarationStep[]> {
+    const { config, topology } = this.#shared;
+    const { exchanges, queues, bindings, definitionsFile, inlineDefinitions, initialVhost } = config;
+    const vhost = {
+      place: `CONNECTORS_AMQP_INITIAL_VHOST (${initialVhost})`,
+      apply: () => topology.vhosts.create(initialVhost),
+    };
+    const imports =
+      definitionsFile !== '' || inlineDefinitions.length > 0
+        ? await (
+            await import('./management/definitions/definitions.js')
+          ).importSteps(this.#shared, this.#local)
+        : [];
+    const resources =
+      exchanges.length + queues.length + bindings.length > 0
+        ? (await import('./declared/topology.js')).topologySteps(this.#shared)
+        : [];
+    return [...(initialVhost === '' ? [] : [vhost]), ...imports, ...resources];
   }
 
   async restore(): Promise<void> {

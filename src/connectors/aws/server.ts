@@ -2,7 +2,8 @@ import { CaptureStore } from './sns/capture/capture-store.js';
 import type { Timer } from '../../base/clock.js';
 import { browserGuard, type GetKind } from '../../transport/browser-guard/guard.js';
 import type { ConnectorStatus, SavedResources } from '../kit/connector.js';
-import { applyDeclarations } from '../kit/resources/declarations.js';
+import type { DeclarationStep } from '../kit/declaration-steps.js';
+import { resourceSteps } from '../kit/resources/declarations.js';
 import { publicHost } from '../../transport/net/certificate-hosts.js';
 import { inOrder } from '../../transport/http/head-step.js';
 import type { HttpExchange } from '../../transport/http1/exchange.js';
@@ -65,7 +66,6 @@ export class AwsServer implements ProtocolServer<Http1Server> {
   /** Undefined without an endpoint for other services. */
   readonly #loadOtherServices: (() => Promise<OtherServices>) | undefined;
   #otherServices: OtherServices | undefined;
-  #isLeader = false;
   #isWorking = false;
   #keyTimer: Timer | undefined;
   #unwatchQueues: (() => void) | undefined;
@@ -174,14 +174,17 @@ export class AwsServer implements ProtocolServer<Http1Server> {
     this.#services.lazy.startWorkers();
   }
 
-  /** Creates the declared resources, which must exist before the first request. */
-  async declare(): Promise<void> {
-    await this.#endpoint.routing?.declare();
+  async takeOver(): Promise<void> {
+    await this.#endpoint.routing?.takeOver();
+  }
+
+  async declarations(): Promise<readonly DeclarationStep[]> {
     const { beforeListening, afterListening } = declarationsOf(this.#services.config);
-    await applyDeclarations(await this.loadResources(), [
-      ...beforeListening,
-      ...(this.#isLeader ? afterListening : []),
-    ]);
+    const resources = await this.loadResources();
+    return [
+      ...resourceSteps(resources, beforeListening),
+      ...resourceSteps(resources, afterListening).map((step) => ({ ...step, needsPorts: true as const })),
+    ];
   }
 
   /**
@@ -190,12 +193,10 @@ export class AwsServer implements ProtocolServer<Http1Server> {
    */
   async lead(): Promise<void> {
     if (this.#ending) return;
-    this.#isLeader = true;
     const { webhooks, signing, config } = this.#services;
     webhooks.lead();
     this.#startWorkers();
     this.#tokens.start();
-    await applyDeclarations(await this.loadResources(), declarationsOf(config).afterListening);
     if (config.signQueueDeliveries) this.#keyTimer = signing.prepare();
   }
 

@@ -1,6 +1,6 @@
 import type { Log } from '../../base/log.js';
 import type { ServiceHandlers } from '../../transport/grpc/service-calls.js';
-import { declareSchemas } from './declared/declared-schemas.js';
+import { schemaSteps } from './declared/declared-schemas.js';
 import { keyPages } from './push/key-pages.js';
 import { checkPush, isPush } from './push/push-endpoint.js';
 import { TokenSigner } from './push/token-signer.js';
@@ -16,6 +16,7 @@ import { checkTransforms } from './transforms/transform-check.js';
 import { transformDelivered, transformPublished } from './transforms/transform-steps.js';
 import { unaryHandlers } from './requests/unary.js';
 import { checkSubscriptionStrictly, checkTopicStrictly } from './strict/resource-rules.js';
+import type { DeclarationStep } from '../kit/declaration-steps.js';
 import type { RelaxedSettings } from '../kit/relaxed-settings.js';
 import { type PushContext, PushSender } from './push/push-sender.js';
 import { parseAllowList } from '../../transport/outgoing/allow-list.js';
@@ -62,8 +63,8 @@ export class Features {
     extensions.deliverySteps.push(transformDelivered(this.#sandbox));
   }
 
-  declareSchemas(services: GcpServices): Promise<void> {
-    return declareSchemas({ ...services, schemas: this.#schemas });
+  schemaSteps(services: GcpServices): readonly DeclarationStep[] {
+    return schemaSteps({ ...services, schemas: this.#schemas });
   }
 
   /** google.pubsub.v1.SchemaService. */

@@ -1,7 +1,8 @@
 import type { DescFile, DescService } from '@bufbuild/protobuf';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { ConnectorStatus, MetricFamily, SavedResources } from '../kit/connector.js';
-import { applyDeclarations } from '../kit/resources/declarations.js';
+import type { DeclarationStep } from '../kit/declaration-steps.js';
+import { resourceSteps } from '../kit/resources/declarations.js';
 import { GrpcConnections } from '../../transport/grpc/connections.js';
 import { reflectedFiles, reflectionHandlers, reflectionService } from '../../transport/grpc/reflection.js';
 import type { ServiceHandlers } from '../../transport/grpc/service-calls.js';
@@ -248,9 +249,11 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
     return { ...this.#services, broker: client.broker, brokerWithFaults: client.broker, client };
   }
 
-  async declare(): Promise<void> {
-    await this.#features.declareSchemas(this.#services);
-    await applyDeclarations(await this.loadResources(), declarationsOf(this.#services.config));
+  async declarations(): Promise<readonly DeclarationStep[]> {
+    return [
+      ...this.#features.schemaSteps(this.#services),
+      ...resourceSteps(await this.loadResources(), declarationsOf(this.#services.config)),
+    ];
   }
 
   async lead(): Promise<void> {

@@ -1,7 +1,7 @@
 import { FIRST_IN_FIRST_OUT } from '../../core/ports/faults.js';
 import type { ChannelHooks, CoreHooks } from '../kit/core-hooks.js';
 import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
-import { applyDeclarations, declarationsIn, type Declaration } from '../kit/resources/declarations.js';
+import { declarationsIn, resourceSteps, type Declaration } from '../kit/resources/declarations.js';
 import { Authorizer } from './access/authorizer.js';
 import { Compactor } from './compaction/compactor.js';
 import type { KafkaConfig } from './config.js';
@@ -141,11 +141,11 @@ function createServer(
       ...shared.schemaRegistry.metrics(),
     ],
     join: async () => partitioned?.start(traces.observe.bind(traces)),
-    async declare() {
-      await applyDeclarations(resources, declaredTopics(config, context));
-      await shared.groupSettings.declare();
-      await shared.schemaRegistry.declare();
-    },
+    declarations: async () => [
+      ...resourceSteps(resources, declaredTopics(config, context)),
+      ...shared.groupSettings.declarations(),
+      ...(await shared.schemaRegistry.declarations()),
+    ],
     shared,
     status: () => ({ counters: { ...shared.counters } }),
     async lead() {

@@ -91,6 +91,11 @@ export interface Connector {
   saveResources?(): SavedResources;
   /** For the test API's reset: creates the resources of the configuration again, as `start` does. */
   declare(): Promise<void>;
+  /**
+   * In place of `start`, for a check of the configuration: applies all declarations, but opens no port and begins no leader's work.
+   * With `hasSurvivors`, other nodes are serving, so what their clients have created stays.
+   */
+  rehearse(cluster: { readonly hasSurvivors: boolean }): Promise<void>;
 }
 
 /** A connector's part in returning to the resources that existed at one moment. */

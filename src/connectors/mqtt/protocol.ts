@@ -18,7 +18,7 @@ import {
   topicOfChannel,
 } from './topics/names.js';
 import { Logins } from '../kit/access/logins.js';
-import { applyDeclarations } from '../kit/resources/declarations.js';
+import { resourceSteps } from '../kit/resources/declarations.js';
 import { FAULT_ERRORS } from './errors.js';
 import type { ConsumerQuery, SeenConsumer } from '../../core/ports/consumers.js';
 import { matcherOf, parseFilter, sampleTopic } from './topics/filters.js';
@@ -55,7 +55,7 @@ function createServer(config: MqttConfig, context: ServerContext): ProtocolServe
       routers: {},
     },
     loadResources: async () => resources,
-    declare: () => applyDeclarations(resources, declarationsOf(config)),
+    declarations: () => resourceSteps(resources, declarationsOf(config)),
     shared: {
       ...{ config, counters, writer, mapping, publisher, wills, subscriptions, sessions },
       traffic: parts.traffic,

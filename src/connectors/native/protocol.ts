@@ -4,7 +4,7 @@ import { type ConnectorStatus, type SavedResources } from '../kit/connector.js';
 import type { CoreHooks } from '../kit/core-hooks.js';
 import { GrpcConnections } from '../../transport/grpc/connections.js';
 import { ANONYMOUS, credentialCheck } from '../kit/access/identity.js';
-import { applyDeclarations } from '../kit/resources/declarations.js';
+import type { DeclarationStep } from '../kit/declaration-steps.js';
 import type { ConnectorResources } from '../kit/resources/resources.js';
 import type { CloudEventsConfig } from './cloud-events/config.js';
 import { AMQP10_LISTENER, type Amqp10Config } from './amqp10/config.js';
@@ -16,7 +16,7 @@ import { NATIVE_LIMITS } from './limits.js';
 import { CHANNEL_KIND, channelRule } from './channels/channel-types.js';
 import { GroupReaders } from './events/group-reader.js';
 import { StoreSubscriber } from './events/store-subscriber.js';
-import { declarationsOf, runningResources } from './resources.js';
+import { channelSteps, runningResources } from './resources.js';
 import type { RestConfig } from './rest/config.js';
 import { RestApi } from './rest/rest-api.js';
 import { newCounters, type NativeService, type SubscribeToStore } from './service.js';
@@ -211,9 +211,8 @@ class NativeServer implements ProtocolServer<Endpoints> {
     return runningResources({ broker, clock, placement, prefixOf });
   }
 
-  async declare(): Promise<void> {
-    const declarations = declarationsOf(this.#declared, this.#context.prefixOf);
-    await applyDeclarations(await this.loadResources(), declarations);
+  async declarations(): Promise<readonly DeclarationStep[]> {
+    return channelSteps(await this.loadResources(), this.#declared, this.#context.prefixOf);
   }
 
   /** Receiving creates a channel, so its consumers do not expect it to go. */

@@ -4,7 +4,8 @@ import { OpenGate } from '../../core/access/gatekeeper.js';
 import { isInternal, type ChannelName, channelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { PrefixFinder } from '../kit/channel-prefixes.js';
-import { declarationsIn, type Declaration } from '../kit/resources/declarations.js';
+import type { DeclarationStep } from '../kit/declaration-steps.js';
+import { declarationsIn, declareResource } from '../kit/resources/declarations.js';
 import { field, KEY_FIELD } from '../kit/resources/resource-kinds.js';
 import {
   publishEach,
@@ -111,22 +112,25 @@ export function runningResources(
 }
 
 /** Throws for a name that belongs to another protocol, which the settings' schema cannot know. */
-export function declarationsOf(
+export function channelSteps(
+  resources: ConnectorResources,
   { queues, logs }: DeclaredChannels,
   prefixOf: PrefixFinder,
-): readonly Declaration[] {
-  const declarations = [
+): readonly DeclarationStep[] {
+  return [
     ...declarationsIn('connectors.native.queues', 'native-queue', queues),
     ...declarationsIn('connectors.native.logs', 'native-log', logs),
-  ];
-  for (const { place, definition } of declarations) {
-    const taken = prefixOf(definition.name);
-    if (taken !== undefined)
-      throw new Error(
-        `${place}: names that start with '${taken.prefix}' belong to another protocol. Choose another name, or declare it as that protocol's ${taken.type}`,
-      );
-  }
-  return declarations;
+  ].map((declaration) => ({
+    place: declaration.place,
+    async apply() {
+      const taken = prefixOf(declaration.definition.name);
+      if (taken !== undefined)
+        throw new Error(
+          `names that start with '${taken.prefix}' belong to another protocol. Choose another name, or declare it as that protocol's ${taken.type}`,
+        );
+      await declareResource(resources, declaration);
+    },
+  }));
 }
 
 function brokerErrorOf(caught: unknown): BrokerError {

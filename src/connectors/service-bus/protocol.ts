@@ -23,7 +23,7 @@ import { openAmqpSession } from './session/amqp-session.js';
 import { newCounters } from './shared.js';
 import { viewOf } from './tracing/view.js';
 import { PromisedSequences } from './transactions/promised-sequences.js';
-import { applyDeclarations } from '../kit/resources/declarations.js';
+import { resourceSteps } from '../kit/resources/declarations.js';
 import { FAULT_ERRORS } from './errors.js';
 
 export async function loadProtocol(config: ServiceBusConfig): Promise<HostedProtocol<SharedWithHttp>> {
@@ -72,7 +72,7 @@ function createServer(config: ServiceBusConfig, context: ServerContext): Protoco
       routers: { [DEAD_LETTER_SCHEME]: deadLetterRouter(context.strict) },
     },
     loadResources: async () => resources,
-    declare: () => applyDeclarations(resources, declarationsOf(config)),
+    declarations: () => resourceSteps(resources, declarationsOf(config)),
     restore: async () => forwarding.start(),
     takePublishCounts: () => sendCounts.take(),
     shared,

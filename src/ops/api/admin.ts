@@ -3,6 +3,8 @@ import * as v from 'valibot';
 import type { MemoryAccount } from '../../base/memory/account.js';
 import { createFastify } from '../../transport/api/fastify.js';
 import { nextTurn } from '../../base/turn.js';
+import { isAdministrator } from '../../connectors/kit/access/administrator.js';
+import type { Client } from '../../core/access/gatekeeper.js';
 import type { Connector } from '../../connectors/kit/connector.js';
 import { CHANNEL_NAME_BYTES_MAX, channelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
@@ -165,14 +167,15 @@ function addStatus(app: Routes, clients: ApiClients, options: AdminOptions): voi
     const cluster = requireCluster(options);
     const { channel, fresh } = readBody(clusterQuery, request.query);
     await cluster.refresh?.(fresh === 'true');
-    if (channel === undefined) return cluster();
+    const status = (): Json<'Cluster'> => shownTo(clients.clientOf(request), cluster());
+    if (channel === undefined) return status();
     const [broker, name] = [clients.brokerOf(request), channelName(channel)];
     await broker.refresh([]);
     const isQueue = broker.queueStats(broker.baseOf(name)) !== undefined;
     if (!isQueue && broker.logStats(name) === undefined)
       throw new BrokerError('not-found', `No queue or log is named '${name}'.`);
     const partition = options.partitionOf?.(isQueue ? { queue: name } : { log: name }) ?? CONTROLLER;
-    return { ...cluster(), channel: { name: broker.baseOf(name), partition } };
+    return { ...status(), channel: { name: broker.baseOf(name), partition } };
   });
   app.post('/api/v1/cluster/finalize', async (): Promise<Json<'Finalized'>> => {
     return { outcome: (await requireCluster(options).finalize?.()) ?? 'not-needed' };
@@ -182,6 +185,13 @@ function addStatus(app: Routes, clients: ApiClients, options: AdminOptions): voi
     // In production, Polymq is the real service, and the console need not warn.
     ...(options.testApi && { strictPoints: new Set(options.strict?.hits.map(({ point }) => point)).size }),
   }));
+}
+
+/** A skipped declaration may name any team's resources. */
+function shownTo(client: Client, status: Json<'Cluster'>): Json<'Cluster'> {
+  const { skippedDeclarations: skipped } = status;
+  if (skipped === undefined || isAdministrator(client)) return status;
+  return { ...status, skippedDeclarations: { ...skipped, declarations: [] } };
 }
 
 function requireCluster({ cluster }: AdminOptions): ClusterSource {

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isReserved } from '../../connectors/kit/channel-prefixes.js';
+import type { ApplyDeclarations } from '../../connectors/kit/declaration-steps.js';
 import { nameOf as userNameOf } from '../../core/access/principal.js';
 import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
 import type { Client } from '../../core/access/gatekeeper.js';
@@ -24,7 +25,7 @@ import {
   type EndpointName,
 } from './names.js';
 import type { RouteParts } from './parts.js';
-import { deadLetterQueueOf, ROUTE_KIND, type RouteRecord, startTimeOf } from './records.js';
+import { deadLetterQueueOf, findRoute, ROUTE_KIND, type RouteRecord, startTimeOf } from './records.js';
 import type { RunningRoutes } from './running-routes.js';
 import { internalSubscriptionOf, endInternalSubscriptions } from './internal-subscriptions.js';
 import { INTERNAL_SUBSCRIPTION_PREFIX } from '../../core/channel-name.js';
@@ -68,24 +69,31 @@ export async function deleteRoute(
     await broker.change([deleteQueue]);
 }
 
-/** Stores the routes of the configuration. Throws an Error that names the first one that fails. */
+/** Stores the routes of the configuration. */
 export async function declareRoutes(
   parts: RouteParts,
   definitions: readonly RouteDefinition[],
+  applyDeclarations: ApplyDeclarations,
 ): Promise<void> {
   const later = new Set(definitions.map(nameOf));
+  const firstNamed = new Map(definitions.map((one, i) => [nameOf(one), i] as const).reverse());
   let gone = undeclaredRoutes(parts, later);
-  for (const [i, definition] of definitions.entries()) {
-    const name = nameOf(definition);
-    try {
-      if (!later.delete(name)) throw new Error('an earlier route has this name. Give each its own `name`.');
-      const former = findPredecessor(parts, definition, definitions, gone);
-      if (former !== undefined) gone = gone.filter((one) => one !== former);
-      await storeRoute(parts, undefined, definition, { former, later });
-    } catch (error) {
-      throw new Error(`routes[${i}] (${name}): ${(error as Error).message}`, { cause: error });
-    }
-  }
+  await applyDeclarations(
+    definitions.map((definition, i) => {
+      const name = nameOf(definition);
+      const apply = async (): Promise<void> => {
+        if (firstNamed.get(name) !== i)
+          throw new Error('an earlier route has this name. Give each its own `name`.');
+        later.delete(name);
+        // A step that is repeated runs later, when a client may have changed or deleted those routes.
+        gone = gone.flatMap(({ id }) => findRoute(parts.broker.registry, id) ?? []);
+        const former = findPredecessor(parts, definition, definitions, gone);
+        await storeRoute(parts, undefined, definition, { former, later });
+        gone = gone.filter((one) => one !== former);
+      };
+      return { place: `routes[${i}] (${name})`, apply };
+    }),
+  );
   for (const { name } of gone.map(({ definition }) => definition))
     parts.log.warn('A stored route is no longer in the configuration, and keeps running', {
       route: name,

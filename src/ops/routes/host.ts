@@ -1,4 +1,5 @@
 import type { Connector, MetricFamily } from '../../connectors/kit/connector.js';
+import type { ApplyDeclarations } from '../../connectors/kit/declaration-steps.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import { BrokerError } from '../../core/errors.js';
 import type { WaitingRoute } from '../trace/route-waits.js';
@@ -28,6 +29,7 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
   /** Set once the code is loaded. */
   running: RunningRoutes | undefined;
   readonly #declared: readonly RouteDefinition[];
+  readonly #applyDeclarations: ApplyDeclarations;
   readonly #tallies = new Map<string, Tally>();
   readonly #hasDeclared = deferred<undefined>();
   #peers: Peers = NO_PEERS;
@@ -38,8 +40,9 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
   #parts: HostParts | undefined;
   #loading: Promise<RunningRoutes> | undefined;
 
-  constructor(declared: readonly RouteDefinition[]) {
+  constructor(declared: readonly RouteDefinition[], applyDeclarations: ApplyDeclarations) {
     this.#declared = declared;
+    this.#applyDeclarations = applyDeclarations;
   }
 
   join(peers: Peers): void {
@@ -87,7 +90,7 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
     const [{ declareRoutes }, running] = await Promise.all([import('./changes.js'), this.load()]);
     // No route may run by its old definition while the others are being stored.
     await running.pause();
-    await declareRoutes(running.parts, this.#declared);
+    await declareRoutes(running.parts, this.#declared, this.#applyDeclarations);
     await running.resume();
   }
 

@@ -25,6 +25,7 @@ import type { TokenVerifier } from './token-verifier.js';
 import { BrokerError } from '../../core/errors.js';
 import { LOCAL_PLACEMENT, type Placement } from '../../core/ports/placement.js';
 import { OwnedRegistry } from '../../core/registry/owned-registry.js';
+import type { RegistryEntry } from '../../core/registry/types.js';
 import { Attempts } from './attempts.js';
 import { AuditLog } from './audit.js';
 import { warnOfSharedAccess } from './exposure.js';
@@ -280,12 +281,10 @@ export class Security {
   }
 
   /** Throws if the store has users whom this configuration would ignore, as after a start without the configuration file. */
-  requireUsersEnforced({ registry }: Pick<Broker, 'registry'>): void {
-    if (
-      this.users !== undefined ||
-      registry.list<UserRecord>(USER_KIND).every(({ value }) => value.isScramOnly)
-    )
-      return;
+  requireUsersEnforced(records: readonly RegistryEntry[]): void {
+    const needsCheck = ({ kind, value }: RegistryEntry): boolean =>
+      kind === USER_KIND && (value as UserRecord).isScramOnly !== true;
+    if (this.users !== undefined || !records.some(needsCheck)) return;
     throw new Error(
       'The store has users, but the configuration declares none, so their logins and rights would not be checked. ' +
         'Start with the configuration that `polymq secure` wrote, or declare an administrator in AUTHENTICATION_USERS',

@@ -13,6 +13,7 @@ import { configFrom } from '../../../src/app/read-config.js';
 import type { Config } from '../../../src/app/settings.js';
 import type { OwnBroker } from '../../../src/core/own-broker.js';
 import { StrictMode } from '../../../src/core/strict/strict-mode.js';
+import { applyOrFail } from '../../../src/connectors/kit/declaration-steps.js';
 import { RelaxedSettings } from '../../../src/connectors/kit/relaxed-settings.js';
 import { LOCAL_PLACEMENT } from '../../../src/core/ports/placement.js';
 
@@ -44,6 +45,7 @@ export async function startConnector(
     {
       ...openAccess(host.broker),
       gate: new OpenGate(host.broker),
+      applyDeclarations: applyOrFail,
       ids: new SystemIds(),
       host: '127.0.0.1',
       strict: new StrictMode(false, host.log),

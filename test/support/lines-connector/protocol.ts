@@ -1,6 +1,6 @@
 import type { CoreHooks } from '../../../src/connectors/kit/core-hooks.js';
 import { attributeTags } from '../../../src/connectors/kit/portable/message.js';
-import { applyDeclarations, declarationsIn } from '../../../src/connectors/kit/resources/declarations.js';
+import { resourceSteps, declarationsIn } from '../../../src/connectors/kit/resources/declarations.js';
 import type { HostedProtocol } from '../../../src/connectors/kit/hosting/protocol.js';
 import {
   publishEach,
@@ -45,8 +45,8 @@ export function linesProtocol(config: LinesConfig): HostedProtocol<Counters> {
       return {
         hooks: HOOKS,
         loadResources: async () => resources,
-        declare: () =>
-          applyDeclarations(resources, [
+        declarations: () =>
+          resourceSteps(resources, [
             ...declarationsIn('connectors.lines.boxes', 'lines-box', config.boxes),
             ...declarationsIn('connectors.lines.scrolls', 'lines-scroll', config.scrolls),
           ]),

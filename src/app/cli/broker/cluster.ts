@@ -18,6 +18,7 @@ const status = v.object(
     'partitions',
     'health',
     'pendingUpgrade',
+    'skippedDeclarations',
   ),
 );
 
@@ -40,6 +41,17 @@ function partitionsTable(partitions: Partitions): string {
         followers.map(({ id, lag }) => `${id.slice(0, SHORT_ID)} (${lag})`).join(', '),
     },
   ]);
+}
+
+function formatSkipped(skipped: v.InferOutput<typeof status>['skippedDeclarations']): string {
+  if (skipped === undefined) return '';
+  const { node, count, declarations } = skipped;
+  const more = count - declarations.length;
+  return [
+    `\nThe cluster serves without these declarations, which node ${node.slice(0, SHORT_ID)} cannot apply. Correct them, or the resources that they conflict with:\n`,
+    ...declarations.map(({ place, reason }) => `- ${place}: ${reason}\n`),
+    more > 0 ? `- ${more} not shown here. That node's log names all\n` : '',
+  ].join('');
 }
 
 function printStatus(found: v.InferOutput<typeof status>, terminal: Terminal): void {
@@ -70,6 +82,7 @@ function printStatus(found: v.InferOutput<typeof status>, terminal: Terminal): v
     count === undefined ? [] : `${id.slice(0, SHORT_ID)} (${count})`,
   );
   terminal.out(formatForwarded(forwarded));
+  terminal.out(formatSkipped(found.skippedDeclarations));
   terminal.out(formatHealth(found.health));
 }
 

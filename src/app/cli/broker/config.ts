@@ -1,16 +1,25 @@
 import type { Command } from 'commander';
 import { showConfig } from '../../../ops/config/show.js';
 import { SETTINGS } from '../../settings.js';
+import { addApi, ApiClient } from '../client/api-client.js';
 import { addSettings, configOf, warningsOf } from '../options.js';
 import type { Terminal } from '../terminal/output.js';
 
 export function configCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command('config')
-    .description('print the effective configuration, with secrets hidden');
-  addSettings(command).action(async () => {
+    .description('check the configuration as `serve` does, and print it with secrets hidden')
+    .option(
+      '--against-broker',
+      "check the declarations against a running broker's resources, not an empty store (implied by --api)",
+    );
+  addSettings(addApi(command, terminal)).action(async () => {
+    const asksBroker =
+      command.getOptionValue('againstBroker') === true || command.getOptionValueSource('api') === 'cli';
     const loaded = await configOf(command, terminal);
     for (const { message } of warningsOf(loaded, terminal)) terminal.error(`polymq: warning: ${message}\n`);
     terminal.out(showConfig(SETTINGS, loaded.config, loaded.origins));
+    const { checkConfig } = await import('./config-check.js');
+    await checkConfig(loaded.config, terminal.clock, asksBroker ? new ApiClient(command) : undefined);
   });
 }

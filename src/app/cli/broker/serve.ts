@@ -72,6 +72,7 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
   const banner = config.log.banner ? (await import('../../dev/banner.js')).banner : undefined;
   if (enabledConnectors(config).length === 0) log.warn(NO_CONNECTOR);
   const clock = new SystemClock();
+  const passedCheck = {};
   const make = (isPatient: boolean): Instance =>
     createInstance({
       config,
@@ -79,6 +80,7 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
       ids: new SystemIds(),
       log,
       isPatient,
+      passedCheck,
       waitsForNats: true,
       onStandby: () => growWithUse(terminal.environment),
       onStopRequest: () => stopped.ask(),

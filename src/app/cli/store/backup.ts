@@ -1,18 +1,13 @@
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
-import * as v from 'valibot';
 import { DamagedBytes } from '../../../core/ports/journal.js';
 import type { PortableStats } from '../../../core/recovery/portable.js';
-import { BACKUP_IDLE_MS } from '../../../ops/api/requests/limits.js';
 import { writeStoreFile } from '../../store/store-file.js';
 import { addApi, ApiClient } from '../client/api-client.js';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
 import { Progress } from '../terminal/progress.js';
-import { fieldsOf, responses } from '../client/response-fields.js';
+import { withBackup } from './open-backup.js';
 import { errorLog, orFailure, statsLine } from './store-output.js';
-
-const openBackup = v.object(fieldsOf(responses.Backup, 'id', 'isCluster', 'partitions'));
-const snapshotBytes = v.object(fieldsOf(responses.BackupBytes, 'bytes', 'damaged'));
 
 const MIB = 1024 * 1024;
 
@@ -32,41 +27,31 @@ export function backupCommand(program: Command, terminal: Terminal): void {
 async function backUp(api: ApiClient, terminal: Terminal, file: string): Promise<PortableStats> {
   const { exportSnapshots } = await import('../../backup/export-snapshots.js');
   const interrupted = terminal.interruption?.();
-  const backup = await api.post(openBackup, 'backups', {});
-  const path = `backups/${backup.id}`;
   const progress = new Progress(terminal, 'MiB backed up');
-  // If this fails, so does the next read.
-  const keep = setInterval(
-    () => void api.put(v.unknown(), path, {}).catch(() => undefined),
-    BACKUP_IDLE_MS / 6,
-  );
-  const write = async (detectsDamage: boolean): Promise<PortableStats> => {
-    const items = exportSnapshots({
-      backup,
-      detectsDamage,
-      fetchFrom:
-        ({ node, partition }) =>
-        (of, ranges) => {
+  return withBackup(api, async (backup, fetchFrom) => {
+    const write = async (detectsDamage: boolean): Promise<PortableStats> => {
+      const items = exportSnapshots({
+        backup,
+        detectsDamage,
+        fetchFrom: (partition) => (of, ranges) => {
           if (interrupted?.aborted === true)
             throw new CommandFailure(EXIT.failed, ['The backup was interrupted.']);
-          return api.post(snapshotBytes, `${path}/read`, { node, partition, of, ranges });
+          return fetchFrom(partition)(of, ranges);
         },
-      onProgress: (bytes, total) =>
-        progress.show(Math.ceil(bytes / MIB), terminal.clock.now(), Math.ceil(total / MIB)),
-      clock: terminal.clock,
-      log: errorLog(terminal),
-    });
-    return writeStoreFile(file, items);
-  };
-  try {
-    return await write(false).catch((error: unknown) => {
-      if (error instanceof DamagedBytes) return write(true);
-      throw error;
-    });
-  } finally {
-    clearInterval(keep);
-    progress.end();
-    // The backup expires by itself if the broker cannot be reached.
-    await api.delete(v.unknown(), path).catch(() => undefined);
-  }
+        onProgress: (bytes, total) =>
+          progress.show(Math.ceil(bytes / MIB), terminal.clock.now(), Math.ceil(total / MIB)),
+        clock: terminal.clock,
+        log: errorLog(terminal),
+      });
+      return writeStoreFile(file, items);
+    };
+    try {
+      return await write(false).catch((error: unknown) => {
+        if (error instanceof DamagedBytes) return write(true);
+        throw error;
+      });
+    } finally {
+      progress.end();
+    }
+  });
 }

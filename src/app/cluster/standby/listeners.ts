@@ -70,6 +70,7 @@ export class StandbyListeners {
     const listener = new TcpListener({
       host: config.host,
       port: plan.port,
+      extraPorts: plan.extraPorts,
       connectionsMax: STANDBY_LIMITS.connectionsMax,
       clock,
       log,

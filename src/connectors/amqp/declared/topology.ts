@@ -1,7 +1,8 @@
 import * as v from 'valibot';
 import { BrokerError, type ErrorKind } from '../../../core/errors.js';
 import { attributeTags, formatBytes, NO_BODY } from '../../kit/portable/message.js';
-import { applyDeclarations, declarationsIn } from '../../kit/resources/declarations.js';
+import type { DeclarationStep } from '../../kit/declaration-steps.js';
+import { declarationsIn, resourceSteps } from '../../kit/resources/declarations.js';
 import {
   publishEach,
   rejectGroups,
@@ -54,10 +55,10 @@ const KIND_OF_REPLY: Readonly<Record<number, ErrorKind>> = {
   541: 'internal',
 };
 
-/** Declares what the configuration lists. As for a client, a resource that exists with other settings is an error. */
-export function declareTopology(context: AdminContext): Promise<void> {
+/** The steps that declare what the configuration lists. As for a client, a resource that exists with other settings is an error. */
+export function topologySteps(context: AdminContext): readonly DeclarationStep[] {
   const { exchanges, queues, bindings } = context.config;
-  return applyDeclarations(runningResources(context), [
+  return resourceSteps(runningResources(context), [
     ...declarationsIn('connectors.amqp.exchanges', 'amqp-exchange', exchanges),
     ...declarationsIn('connectors.amqp.queues', 'amqp-queue', queues),
     ...declarationsIn(

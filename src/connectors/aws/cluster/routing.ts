@@ -44,7 +44,7 @@ export class AwsRouting {
   }
 
   /** Creates the signing key at once, because the other nodes need it. A single node creates it for its first publish. */
-  async declare(): Promise<void> {
+  async takeOver(): Promise<void> {
     const { config, signing } = this.#services;
     if (config.signQueueDeliveries) await signing.ready();
   }

@@ -1,4 +1,5 @@
 import { create, fromJson } from '@bufbuild/protobuf';
+import type { DeclarationStep } from '../../kit/declaration-steps.js';
 import { resourceName } from '../names/resource-names.js';
 import { commitSchema } from '../schemas/operations/commit-schema.js';
 import { createSchema } from '../schemas/operations/create-schema.js';
@@ -9,14 +10,12 @@ import {
   SchemaSchema,
 } from '../wire/gen/google/pubsub/v1/schema_pb.js';
 
-/** Creates the declared schemas, and commits a revision where the latest has another definition. Throws an Error that names the place. */
-export async function declareSchemas(services: SchemaServices): Promise<void> {
+/** The steps that create the declared schemas, and commit a revision where the latest has another definition. */
+export function schemaSteps(services: SchemaServices): readonly DeclarationStep[] {
   const { config, catalog, schemas } = services;
-  for (const [
-    index,
-    { name: schemaId, project = config.defaultProject, ...fields },
-  ] of config.schemas.entries()) {
-    try {
+  return config.schemas.map(({ name: schemaId, project = config.defaultProject, ...fields }, index) => ({
+    place: `connectors.pubSub.schemas[${index}] (${schemaId})`,
+    async apply() {
       const name = resourceName(project, 'schemas', schemaId);
       const schema = fromJson(SchemaSchema, fields);
       const info = schemas.get(catalog.projects.keyOf(name, 'schemas'));
@@ -27,10 +26,6 @@ export async function declareSchemas(services: SchemaServices): Promise<void> {
         );
       else if (schemas.definition(info.id, info.latest.id).definition !== fields.definition)
         await commitSchema(services, create(CommitSchemaRequestSchema, { name, schema }));
-    } catch (error) {
-      throw new Error(`connectors.pubSub.schemas[${index}] (${schemaId}): ${(error as Error).message}`, {
-        cause: error,
-      });
-    }
-  }
+    },
+  }));
 }

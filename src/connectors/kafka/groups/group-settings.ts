@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Broker } from '../../../core/broker-api.js';
 import { retryOnConflict } from '../../../core/registry/conflicts.js';
 import type { Change, RegistryView } from '../../../core/registry/types.js';
+import type { DeclarationStep } from '../../kit/declaration-steps.js';
 import type { KafkaConfig } from '../config.js';
 import { topicNameProblem } from '../topics/names.js';
 import {
@@ -150,15 +151,16 @@ export class GroupSettings implements SettingSources {
     });
   }
 
-  /** Applies the configuration file. An empty value returns a setting to its default. */
-  async declare(): Promise<void> {
-    for (const [i, { name, configs }] of this.config.groups.entries()) {
+  /** The settings in the configuration file. An empty value returns a setting to its default. */
+  declarations(): readonly DeclarationStep[] {
+    return this.config.groups.map(({ name, configs }, i) => {
       const edit = (old: TopicConfigs): TopicConfigs =>
         Object.fromEntries(Object.entries({ ...old, ...configs }).filter(([, value]) => value !== ''));
-      await this.update(name, edit, deadLetterChoiceOf(configs, undefined)).catch((cause: unknown) => {
-        throw new Error(`connectors.kafka.groups[${i}] (${name}): ${(cause as Error).message}`, { cause });
-      });
-    }
+      return {
+        place: `connectors.kafka.groups[${i}] (${name})`,
+        apply: () => this.update(name, edit, deadLetterChoiceOf(configs, undefined)),
+      };
+    });
   }
 
   #requireHeartbeatsInTime(type: string, configs: TopicConfigs): void {

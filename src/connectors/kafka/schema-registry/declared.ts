@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { extname } from 'node:path';
 import type { Log } from '../../../base/log.js';
 import { readTextFile } from '../../../input/files/read-file.js';
+import type { DeclarationStep } from '../../kit/declaration-steps.js';
 import type { SubjectDefinition } from './config.js';
 import { RegistryCode, RegistryError } from './errors.js';
 import type { SchemaType } from './schema-source.js';
@@ -16,22 +17,24 @@ const TYPES: Readonly<Record<string, SchemaType>> = { '.avsc': 'AVRO', '.proto':
 const REMEDY =
   "Make the file compatible, restore its earlier content, or set this subject's `compatibility` to NONE for one start.";
 
-/** Registers the files of the configuration in order. Throws an Error that names the place of the first one that fails. */
-export async function declareSubjects(
+/** The steps that register the schemas of the configuration. */
+export function subjectSteps(
   store: SchemaStore,
   definitions: readonly SubjectDefinition[],
   log: Log,
-): Promise<void> {
-  for (const [index, definition] of definitions.entries()) {
+): readonly DeclarationStep[] {
+  return definitions.map((definition, index) => {
     const place = `connectors.kafka.subjects[${index}] (${definition.name})`;
-    try {
-      const warning = await declareSubject(store, definition);
+    const apply = async (): Promise<void> => {
+      const warning = await declareSubject(store, definition).catch((error: unknown) => {
+        throw isIncompatible(error)
+          ? new Error(`${(error as Error).message} ${REMEDY}`, { cause: error })
+          : error;
+      });
       if (warning !== undefined) log.warn(`${place}: ${warning}`);
-    } catch (error) {
-      const remedy = isIncompatible(error) ? ` ${REMEDY}` : '';
-      throw new Error(`${place}: ${(error as Error).message}${remedy}`, { cause: error });
-    }
-  }
+    };
+    return { place, file: definition.file, apply };
+  });
 }
 
 /** Returns a warning if the file is not the subject's latest version afterwards. */

@@ -1,5 +1,6 @@
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import type { MetricFamily } from '../../kit/connector.js';
+import type { DeclarationStep } from '../../kit/declaration-steps.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import type { KafkaConfig } from '../config.js';
 import { SCHEMA_KIND, VERSION_KIND } from './store/records.js';
@@ -24,12 +25,11 @@ export class RegistryService {
     return new SchemaStore(ownBroker, this.#config.maxSchemas, () => placement.current(), strict);
   }
 
-  async declare(): Promise<void> {
+  async declarations(): Promise<readonly DeclarationStep[]> {
     const { subjects } = this.#config;
-    if (subjects.length > 0)
-      await (
-        await import('./declared.js')
-      ).declareSubjects(await this.openStore(), subjects, this.#context.log);
+    if (subjects.length === 0) return [];
+    const { subjectSteps } = await import('./declared.js');
+    return subjectSteps(await this.openStore(), subjects, this.#context.log);
   }
 
   /** In a cluster, only the controller's leader reports the gauges, so that a sum over the nodes is right. */

@@ -12,6 +12,7 @@ import type {
   SavedResources,
 } from '../connector.js';
 import type { CoreHooks } from '../core-hooks.js';
+import type { ApplyDeclarations, DeclarationStep } from '../declaration-steps.js';
 import type { ConnectorResources } from '../resources/resources.js';
 import { ProtocolUse, USED_KIND } from './protocol-use.js';
 import type { HostedProtocol, OpenSession, ProtocolServer, SessionContext } from './protocol.js';
@@ -28,6 +29,7 @@ export interface HostedParts extends PortsPlan {
   /** This node is the controller's leader already. */
   readonly leadsAtStart: boolean;
   readonly load: () => Promise<HostedProtocol>;
+  readonly applyDeclarations: ApplyDeclarations;
   readonly install: (hooks: CoreHooks) => void;
   /** Lets other protocols read its stored messages without its server. */
   readonly installTranslators: () => Promise<void>;
@@ -106,26 +108,40 @@ export class HostedConnector implements Connector {
       if (this.#loading.result === undefined) this.#load().catch((error: unknown) => this.#logFailure(error));
     });
     if (this.#server !== undefined || this.#use.isUsed) await this.#load();
-    if (leadsAtStart) await this.declare();
+    const late = leadsAtStart ? await this.#takeOver() : [];
     await this.#ports.bind();
-    if (leadsAtStart) await this.#becomeLeader();
+    if (leadsAtStart) await this.#becomeLeader(late);
     for (const address of this.#ports.addresses) announce(address);
     return this.#ports.addresses;
   }
 
   async lead(): Promise<void> {
-    if (this.#isLeader) return;
-    await this.declare();
-    await this.#becomeLeader();
+    if (!this.#isLeader) await this.#becomeLeader(await this.#takeOver());
   }
 
-  async #becomeLeader(): Promise<void> {
+  /** Applies the declarations that need no port, and returns the others. */
+  async #takeOver(): Promise<readonly DeclarationStep[]> {
+    await this.#server?.takeOver?.();
+    const steps = (await this.#server?.declarations()) ?? [];
+    await this.#parts.applyDeclarations(steps.filter(({ needsPorts }) => needsPorts !== true));
+    return steps.filter(({ needsPorts }) => needsPorts === true);
+  }
+
+  async #becomeLeader(late: readonly DeclarationStep[]): Promise<void> {
     this.#isLeader = true;
     if (this.#loading.result !== undefined) await this.#load();
+    await this.#parts.applyDeclarations(late);
   }
 
   async declare(): Promise<void> {
-    await this.#server?.declare();
+    await this.#parts.applyDeclarations((await this.#server?.declarations()) ?? []);
+  }
+
+  async rehearse({ hasSurvivors }: { readonly hasSurvivors: boolean }): Promise<void> {
+    if (this.#server === undefined) return;
+    const { server } = await this.#load();
+    if (!hasSurvivors) await server.takeOver?.();
+    await this.declare();
   }
 
   /** Loads the code and starts the server, with its background work on the leader. */

@@ -8,6 +8,7 @@ import type { ClientConnection } from '../../../transport/net/client-connection.
 import type { ProtocolClient } from '../access/clients.js';
 import type { Address, Connector, ConnectorContext, ConnectorStatus } from '../connector.js';
 import type { CoreHooks } from '../core-hooks.js';
+import type { DeclarationStep } from '../declaration-steps.js';
 import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
 import type { Credentials } from '../access/logins.js';
 import type { LoginDeadline } from './login-deadline.js';
@@ -41,7 +42,7 @@ export interface HostedPorts {
   readonly startedAt: number;
 }
 
-/** What a protocol does apart from its connections. The host calls `restore`, `start`, `declare`, `lead`, `drain` and `stop`, in this order. */
+/** What a protocol does apart from its connections. The host calls `restore`, `start`, `takeOver`, `declarations`, `lead`, `drain` and `stop`, in this order. */
 export interface ProtocolServer<Shared = unknown> extends Pick<
   Connector,
   'loadResources' | 'takePublishCounts' | 'slowMetrics' | 'captures' | 'saveResources'
@@ -49,12 +50,20 @@ export interface ProtocolServer<Shared = unknown> extends Pick<
   readonly hooks: CoreHooks;
   /** Reads the state that its hooks need. They are installed next. */
   restore?(): Promise<void>;
-  /** Begins the work that every node does. The hooks of all connectors that the store needs are installed by now. */
+  /**
+   * Begins the work that every node does. The hooks of all connectors that the store needs are installed by now. A check of the
+   * configuration calls it too, so whatever reaches another host belongs in `lead` or under a `Supervisor`.
+   */
   start?(): Promise<void>;
   /** Follows `start` in a cluster with several partitions. It loads and starts the code that works with the other nodes. */
   join?(): Promise<void>;
-  /** Creates the resources of the configuration, on the controller's leader. A reset may call it again. */
-  declare(): Promise<void>;
+  /** On the controller's leader: puts in order what the former leader or the last run has left, before anything is declared. */
+  takeOver?(): Promise<void>;
+  /**
+   * Lists what the configuration declares, and changes nothing. The host applies the steps on the controller's leader, again after a reset,
+   * and to a copy of the definitions in order to check them. So nothing else may fail because of the configuration once `start` has passed.
+   */
+  declarations(): readonly DeclarationStep[] | Promise<readonly DeclarationStep[]>;
   /** Begins the work that one node does for the whole cluster. */
   lead?(): Promise<void>;
   /** For a connector that `runsOn` `shared`. While it is false, new connections are forwarded to the controller's leader. */

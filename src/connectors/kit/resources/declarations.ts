@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { BrokerError } from '../../../core/errors.js';
+import type { DeclarationStep } from '../declaration-steps.js';
 import { labelOf } from './resource-manager.js';
 import type { Actor, ConnectorResources, Definition, Resource } from './resources.js';
 
@@ -30,38 +31,36 @@ export function declarationsIn<D extends Definition>(
   }));
 }
 
-/**
- * Creates the resources that are missing and updates the others, in order. A kind without updates is created again, so its protocol
- * decides whether a difference is an error. If it answers `already-exists`, the resource must be as declared.
- * Throws an Error that names the place of the first declaration that fails.
- */
-export async function applyDeclarations(
-  { collections }: Pick<ConnectorResources, 'collections'>,
+/** The steps that create the resources that are missing, and update the others. */
+export function resourceSteps(
+  resources: Pick<ConnectorResources, 'collections'>,
   declarations: readonly Declaration[],
+): readonly DeclarationStep[] {
+  return declarations.map((one) => ({ place: one.place, apply: () => declareResource(resources, one) }));
+}
+
+/**
+ * A kind without updates is created again, so its protocol decides whether a difference is an error. If it answers `already-exists`, the
+ * resource must be as declared.
+ */
+export async function declareResource(
+  { collections }: Pick<ConnectorResources, 'collections'>,
+  { kind, definition, onlyIfMissing = false }: Declaration,
 ): Promise<void> {
-  for (const { place, kind, definition, onlyIfMissing = false } of declarations) {
-    try {
-      const collection = collections.find((one) => one.kind === kind);
-      const operations = collection?.operations;
-      if (operations === undefined)
-        throw new Error(`no running connector has resources of the kind '${kind}'`);
-      const id = operations.update && operations.idOf(definition);
-      if (id !== undefined && collection?.get(id) !== undefined) {
-        if (!onlyIfMissing) await operations.update?.(CONFIGURATION, id, definition);
-        continue;
-      }
-      await operations.create(CONFIGURATION, definition).catch((error: unknown) => {
-        const exists = error instanceof BrokerError && error.kind === 'already-exists';
-        const resource = exists ? collection?.get(operations.idOf(definition) ?? '') : undefined;
-        if (resource === undefined) throw error;
-        if (!onlyIfMissing) requireAsDeclared(resource, definition);
-      });
-    } catch (error) {
-      throw new Error(`${place}: ${error instanceof Error ? error.message : String(error)}`, {
-        cause: error,
-      });
-    }
+  const collection = collections.find((one) => one.kind === kind);
+  const operations = collection?.operations;
+  if (operations === undefined) throw new Error(`no running connector has resources of the kind '${kind}'`);
+  const id = operations.update && operations.idOf(definition);
+  if (id !== undefined && collection?.get(id) !== undefined) {
+    if (!onlyIfMissing) await operations.update?.(CONFIGURATION, id, definition);
+    return;
   }
+  await operations.create(CONFIGURATION, definition).catch((error: unknown) => {
+    const exists = error instanceof BrokerError && error.kind === 'already-exists';
+    const resource = exists ? collection?.get(operations.idOf(definition) ?? '') : undefined;
+    if (resource === undefined) throw error;
+    if (!onlyIfMissing) requireAsDeclared(resource, definition);
+  });
 }
 
 function requireAsDeclared(resource: Resource, declared: Definition): void {

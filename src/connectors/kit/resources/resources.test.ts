@@ -2,7 +2,8 @@ import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
 import { channelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
-import { applyDeclarations, declarationsIn } from './declarations.js';
+import { applyOrFail } from '../declaration-steps.js';
+import { declarationsIn, resourceSteps } from './declarations.js';
 import { field, KEY_FIELD } from './resource-kinds.js';
 import { ResourceManager } from './resource-manager.js';
 import type { ConnectorResources, Definition, Resource, ResourceOperations } from './resources.js';
@@ -56,9 +57,11 @@ function feeds({ canUpdate }: { canUpdate: boolean }): ConnectorResources {
 
 describe('declarations of a kind without updates', () => {
   const declare = (resources: ConnectorResources, definition: Definition, onlyIfMissing = false) =>
-    applyDeclarations(
-      resources,
-      declarationsIn('feeds', KIND, [definition]).map((one) => ({ ...one, onlyIfMissing })),
+    applyOrFail(
+      resourceSteps(
+        resources,
+        declarationsIn('feeds', KIND, [definition]).map((one) => ({ ...one, onlyIfMissing })),
+      ),
     );
 
   it('accept a resource that exists as declared', async () => {

@@ -146,6 +146,19 @@ export const Cluster = object({
       'Present while the node knows that the upgrade is not finalized. It does not affect `health`.',
     ),
   ),
+  skippedDeclarations: v.optional(
+    object(
+      {
+        node: text("The id of the controller's leader, whose configuration has them."),
+        count: integer(),
+        declarations: list(
+          object({ place: text('Where it is in the configuration.'), reason: text() }),
+          'The leader lists up to 100, and other nodes only the first few. Empty unless the client is an administrator.',
+        ),
+      },
+      'Present while the cluster serves without declarations that cannot be applied. It does not affect `health`.',
+    ),
+  ),
   channel: v.optional(object({ name: text(), partition: integer() }, 'The channel that was asked for.')),
 });
 

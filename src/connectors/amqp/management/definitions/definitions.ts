@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { stringifyExactJson } from '../../../../base/exact-json.js';
 import type { Log } from '../../../../base/log.js';
 import type { Table } from '../../../../input/schemas/read.js';
+import type { DeclarationStep } from '../../../kit/declaration-steps.js';
 import { FREE_ACCESS } from '../../access/access-policy.js';
 import type { LocalAccess } from '../../access/local-access.js';
 import { tableToExactJson } from '../../mapping/json-headers.js';
@@ -39,11 +40,11 @@ export function definitionRoutes(api: Api): readonly Route[] {
   ];
 }
 
-/**
- * Imports the definitions file and the inline definitions of the configuration, without permission
- * checks.
- */
-export async function importAtStart(context: AdminContext, users: LocalAccess): Promise<void> {
+/** The steps that import the definitions files and the inline definitions of the configuration, without permission checks. */
+export async function importSteps(
+  context: AdminContext,
+  users: LocalAccess,
+): Promise<readonly DeclarationStep[]> {
   const { definitionsFile: path, inlineDefinitions } = context.config;
   const api = new Api({ ...context, access: FREE_ACCESS }, users, () => []);
   const caller = {
@@ -51,17 +52,19 @@ export async function importAtStart(context: AdminContext, users: LocalAccess): 
     password: undefined,
     via: 'configuration',
   } as const;
-  const load = async (place: string, read: () => Buffer | Promise<Buffer>): Promise<void> => {
-    try {
-      await importDefinitions(api, caller, parseFile(api, await read()));
-    } catch (cause) {
-      throw new Error(`${place}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
-    }
-  };
-  for (const file of path === '' ? [] : await filesAt(path, context.log))
-    await load(`CONNECTORS_AMQP_DEFINITIONS_FILE (${file})`, () => readFile(file));
-  for (const [index, definitions] of inlineDefinitions.entries())
-    await load(`connectors.amqp.inlineDefinitions[${index}]`, () => encodeJson(definitions));
+  const load = async (bytes: Buffer): Promise<unknown> =>
+    importDefinitions(api, caller, parseFile(api, bytes));
+  return [
+    ...(path === '' ? [] : await filesAt(path, context.log)).map((file) => ({
+      place: `CONNECTORS_AMQP_DEFINITIONS_FILE (${file})`,
+      file,
+      apply: async () => load(await readFile(file)),
+    })),
+    ...inlineDefinitions.map((definitions, index) => ({
+      place: `connectors.amqp.inlineDefinitions[${index}]`,
+      apply: () => load(encodeJson(definitions)),
+    })),
+  ];
 }
 
 /** The JSON files of a folder by name, or the path itself. Hidden entries are skipped, because a Kubernetes volume has copies in them. */

@@ -1,0 +1,100 @@
+// Checks a configuration by running the code of a start on a scratch broker in memory (ADR-0102).
+import { SystemClock, type Clock } from '../../base/clock.js';
+import { SystemIds } from '../../base/ids.js';
+import { silentLog } from '../../base/log.js';
+import type { ApplyDeclarations, DeclarationStep } from '../../connectors/kit/declaration-steps.js';
+import { openBroker, type BrokerOptions, type OpenBroker } from '../../core/broker.js';
+import { describeError } from '../../core/errors.js';
+import { LOCAL_PLACEMENT, type Placement } from '../../core/ports/placement.js';
+import type { Definitions } from '../../core/recovery/definitions.js';
+import { createMemoryJournal } from '../../journal/memory/index.js';
+import { coreLimits } from '../core-limits.js';
+import type { InstanceParts } from '../instance.js';
+import { Serving } from './serving.js';
+
+/** A `Supervisor` runs only the workers whose source its node owns. So no route, shovel, push or trigger runs here. */
+const WITHOUT_WORKERS: Placement = { ...LOCAL_PLACEMENT, owns: () => false };
+
+const SUMMARIZED_MAX = 10;
+
+export interface RehearsalParts
+  extends Pick<InstanceParts, 'config' | 'clock' | 'limits'>, Pick<BrokerOptions, 'requireOnAllNodes'> {
+  /** What the scratch broker begins with. */
+  readonly definitions: Definitions;
+  /** See `Connector.rehearse`. */
+  readonly hasSurvivors: boolean;
+}
+
+/** What a rehearsal has found. */
+export interface Findings {
+  /** One line for each declaration that failed, with its place and the reason. */
+  readonly problems: readonly string[];
+  /** The files that the declarations read. */
+  readonly files: readonly string[];
+}
+
+/** Rehearses all declarations, also after a failure. Rejects only if something else would stop the start. */
+export async function findProblems(parts: RehearsalParts): Promise<Findings> {
+  const problems = new Map<string, string>();
+  const files: string[] = [];
+  const attempt = async (step: DeclarationStep): Promise<void> => {
+    if (step.file !== undefined) files.push(step.file);
+    try {
+      await step.apply();
+    } catch (error) {
+      // Some declarations have two steps, and the second fails because the first did.
+      if (!problems.has(step.place)) problems.set(step.place, `${step.place}: ${describeError(error)}`);
+    }
+  };
+  await rehearse(parts, async (steps) => {
+    for (const step of steps) await attempt(step);
+  });
+  return { problems: [...problems.values()], files };
+}
+
+/** The first few problems, in one line. */
+export function summarize(problems: readonly string[]): string {
+  const more = problems.length - SUMMARIZED_MAX;
+  return [...problems.slice(0, SUMMARIZED_MAX), ...(more > 0 ? [`and ${more} more`] : [])].join('; ');
+}
+
+/** Does what a leader does at its start, on a copy of the definitions. It opens no port, contacts no other host and writes no file. */
+export async function rehearse(parts: RehearsalParts, applyDeclarations: ApplyDeclarations): Promise<void> {
+  const { definitions, requireOnAllNodes, limits } = parts;
+  const config = { ...parts.config, testApi: { ...parts.config.testApi, enable: false } };
+  const timers = new SystemClock();
+  // A caller's clock may stand still, and a declaration may wait for a time-out.
+  const clock: Clock = { now: () => parts.clock.now(), after: (ms, run) => timers.after(ms, run) };
+  const shared = { clock, ids: new SystemIds(), log: silentLog };
+  const serving = new Serving({ ...shared, config });
+  serving.applyDeclarations = applyDeclarations;
+  let broker: OpenBroker | undefined;
+  const connectors = serving.connectorsStage(
+    async () => {
+      await serving.setAliases();
+      await serving.startWithRoutes(() =>
+        serving.startConnectors(undefined, (connector) => connector.rehearse(parts).then(() => [])),
+      );
+    },
+    () => broker,
+  );
+  try {
+    await serving.loadSecurity();
+    broker = await openBroker({
+      ...shared,
+      journal: createMemoryJournal(),
+      definitions,
+      ...(requireOnAllNodes && { requireOnAllNodes }),
+      events: serving.events,
+      memory: serving.memory,
+      limits: { ...coreLimits(config), ...limits },
+      lastCheckpoint: () => false,
+    });
+    serving.serve(broker, WITHOUT_WORKERS);
+    await connectors.start();
+  } finally {
+    await connectors.stop();
+    await broker?.close();
+    await serving.securityStage().stop();
+  }
+}

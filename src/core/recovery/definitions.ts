@@ -1,0 +1,42 @@
+import type { ChannelName } from '../channel-name.js';
+import { EventLog } from '../log/event-log.js';
+import type { LogSettings } from '../log-types.js';
+import type { QueueSettings } from '../queue-types.js';
+import type { RegistryEntry } from '../registry/types.js';
+import type { PartitionState } from './checkpoint.js';
+
+/** What a store holds apart from its messages. The values are shared with their source, which replaces them and never changes them. */
+export interface Definitions {
+  readonly queues: readonly (readonly [ChannelName, QueueSettings])[];
+  readonly logs: readonly (readonly [ChannelName, LogSettings])[];
+  /** Each alias with its channel. */
+  readonly aliases: readonly (readonly [string, ChannelName])[];
+  readonly records: readonly RegistryEntry[];
+}
+
+export const NO_DEFINITIONS: Definitions = { queues: [], logs: [], aliases: [], records: [] };
+
+/** The definitions at this moment. Between two entries of a replay, they are those of a past moment. */
+export function definitionsOf({ core, queues, logs, registry }: PartitionState): Definitions {
+  return {
+    queues: Array.from(queues.unsortedNames()).flatMap((name) => {
+      const settings = core.queues.byName.get(name)?.groupedQueue.settings;
+      return settings === undefined ? [] : [[name, settings] as const];
+    }),
+    logs: Array.from(logs.unsortedNames()).flatMap((name) => {
+      const settings = logs.byName.get(name)?.settings;
+      return settings === undefined ? [] : [[name, settings] as const];
+    }),
+    aliases: [...queues.channels.aliases],
+    records: [...registry.all()],
+  };
+}
+
+/** Fills an empty state. Nothing is checked or journaled, so it is only for a broker that will be thrown away. */
+export function loadDefinitions({ core, queues, logs, registry }: PartitionState, from: Definitions): void {
+  const { ids, aliases } = queues.channels;
+  for (const [name, settings] of from.queues) core.queues.createQueue(ids.take(), name, settings);
+  for (const [name, settings] of from.logs) logs.adopt(new EventLog(ids.take(), name, settings));
+  for (const [alias, channel] of from.aliases) aliases.set(alias as ChannelName, channel);
+  for (const entry of from.records) registry.put(entry, 0);
+}
