@@ -51,7 +51,7 @@ export interface BrokerOptions {
   readonly inheritsLeases?: boolean;
   /** The broker starts when this resolves. Until then it expires and moves nothing, so the state can be read over many turns. */
   readonly afterReplay?: ((state: ReplayedState) => Promise<void>) | undefined;
-  /** Called before the replay, with a reader of the definitions that have been replayed. A follower has no other view of them. */
+  /** Called before the replay, with a reader of the definitions that the journal has read so far. A follower has no other view of them. */
   readonly beforeReplay?: ((definitions: () => Definitions) => void) | undefined;
   /** What a broker on an empty journal in memory begins with. See `loadDefinitions`. */
   readonly definitions?: Definitions;

@@ -2,7 +2,8 @@ import { BrokerLife } from './broker-life.js';
 import type { BrokerOptions, OpenBroker } from './broker-types.js';
 import { LocalBroker } from './local-broker.js';
 import type { OutboxRouter } from './outbox/outbox-router.js';
-import { definitionsOf, loadDefinitions } from './recovery/definitions.js';
+import { loadDefinitions } from './recovery/definitions.js';
+import { followedDefinitions } from './recovery/followed-definitions.js';
 
 export type { BrokerStats, BrokerOptions, OpenBroker } from './broker-types.js';
 
@@ -12,7 +13,7 @@ export async function openBroker(options: BrokerOptions): Promise<OpenBroker> {
   const life = new BrokerLife(options);
   try {
     if (options.definitions !== undefined) loadDefinitions(life, options.definitions);
-    options.beforeReplay?.(() => definitionsOf(life));
+    options.beforeReplay?.(() => followedDefinitions(life, journal));
     await life.recover(
       options.peerPartitions === undefined ? undefined : await loadOutboxRouter(),
       afterReplay && (() => afterReplay(new LocalBroker(life))),

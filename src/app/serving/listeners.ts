@@ -10,7 +10,6 @@ import type { Config } from '../settings.js';
 export interface PlannedListener extends ListenerPlan {
   readonly connector: string;
   readonly refusal: TryAgain;
-  readonly extraPorts: readonly number[] | undefined;
   /** Where its connector runs in a cluster. */
   readonly runsOn: Descriptor['runsOn'];
 }
@@ -36,7 +35,6 @@ export function plannedListeners(config: Config, source: TlsSource | undefined):
           : { source: tls === 'only' ? withoutPlain(source) : source, protocols: alpn },
       connector: descriptor.name,
       refusal: tryAgain,
-      extraPorts: descriptor.code.connections(config, name).extraPorts,
       runsOn: descriptor.runsOn,
     }),
   );

@@ -110,6 +110,8 @@ export interface Journal {
   checkpoint(): Promise<Checkpoint | undefined>;
   /** Visits each complete entry from `from` on, in order, with its payload and the payload's position. */
   replay(from: Position, visit: (position: Position, payload: Uint8Array) => void): Promise<void>;
+  /** While `replay` follows another leader: visits the last entries that it has read, but holds back because they may still be voided. */
+  visitHeldBack?(visit: (position: Position, payload: Uint8Array) => void): void;
   /** Opens for writing. */
   start(listener: JournalListener): void;
 

@@ -83,6 +83,8 @@ export class JetStreamJournal implements Journal {
   readonly #space: StreamSpace;
   #placements: readonly Timer[] = [];
   #thinsIndex = false;
+  /** Set during the replay. */
+  #replaying: { readonly reader: LogReader; readonly from: Position } | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(parts: JetStreamJournalParts) {
@@ -109,6 +111,11 @@ export class JetStreamJournal implements Journal {
     return { position, data };
   }
 
+  visitHeldBack(visit: (position: Position, payload: Uint8Array) => void): void {
+    const { reader, from = 0 } = this.#replaying ?? {};
+    for (const groups of reader?.held ?? []) visitEntries(groups, from, visit);
+  }
+
   async replay(from: Position, visit: (position: Position, payload: Uint8Array) => void): Promise<void> {
     const { stream, names, clock, log } = this.#parts;
     const { state } = this.#replayFrom;
@@ -123,7 +130,9 @@ export class JetStreamJournal implements Journal {
       if (this.#thinsIndex) this.#index.thinBefore(groups.at(-1)?.seq ?? 0);
     });
     const oldestCheckpoint = (): ReturnType<Checkpoints['readOldest']> => this.#checkpoints.readOldest();
+    this.#replaying = { reader, from };
     this.#fencingRecord = await new Replay({ ...this.#parts, oldestCheckpoint }, reader, state.seq).run();
+    this.#replaying = undefined;
     const { epoch } = this.#fencingRecord;
     if (reader.skipped > 0)
       log.info('Skipped stream messages that were never committed to the journal', {

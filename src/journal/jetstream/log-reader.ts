@@ -74,6 +74,11 @@ export class LogReader {
     return this.#end;
   }
 
+  /** The messages that have been read and not visited yet. */
+  get held(): readonly (readonly LoggedGroup[])[] {
+    return this.#held;
+  }
+
   /** The last messages of the log, which no later message reports as confirmed. */
   get unconfirmed(): readonly LoggedGroup[] {
     const groups = this.#held.flat().filter((group) => endOf(group) > this.#confirmed);

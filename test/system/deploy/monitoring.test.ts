@@ -70,6 +70,10 @@ const CASES: readonly (readonly [string | undefined, Samples])[] = [
   [undefined, { 'polymq_cluster_can_lose_host{answer="no"}': '0+0x27 1+0x2' }],
   ['PolymqClusterCannotLoseHost', { 'polymq_cluster_can_lose_host{answer="no"}': '1+0x30' }],
   ['PolymqClusterHealthUnknown', { 'polymq_cluster_can_lose_host{answer="unknown"}': '1+0x30' }],
+  [
+    'PolymqDeclarationSkipped',
+    { 'polymq_cluster_declaration_skipped{declaration="routes[0] (a)"}': '1+0x30' },
+  ],
   ['PolymqOverloaded', { 'polymq_event_loop_delay_seconds{quantile="0.99"}': '0.5+0x30' }],
   [undefined, { 'polymq_certificate_expiry_timestamp_seconds{certificate="server"}': `${22 * 86_400}+0x30` }],
   [

@@ -70,7 +70,6 @@ export class StandbyListeners {
     const listener = new TcpListener({
       host: config.host,
       port: plan.port,
-      extraPorts: plan.extraPorts,
       connectionsMax: STANDBY_LIMITS.connectionsMax,
       clock,
       log,

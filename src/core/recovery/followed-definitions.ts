@@ -1,0 +1,54 @@
+import type { ChannelName } from '../channel-name.js';
+import { DEFAULT_LOG_SETTINGS } from '../log-types.js';
+import type { Journal } from '../ports/journal.js';
+import { DEFAULT_QUEUE_SETTINGS } from '../queue-types.js';
+import { CallOutcomes } from '../records/call-outcomes.js';
+import { ChannelKind, visitRecords, type RecordVisitor } from '../records/records.js';
+import type { PartitionState } from './checkpoint.js';
+import { definitionsOf, type Definitions } from './definitions.js';
+
+/**
+ * The definitions of a follower, with the entries that its journal holds back. On a quiet cluster, those have the latest changes for as
+ * long as nothing else is written. The state itself stays as it is.
+ */
+export function followedDefinitions(state: PartitionState, journal: Journal): Definitions {
+  const replayed = definitionsOf(state);
+  if (journal.visitHeldBack === undefined) return replayed;
+  const queues = new Map(replayed.queues.map((one) => [state.core.queues.byName.get(one[0])?.id, one]));
+  const logs = new Map(replayed.logs.map((one) => [state.logs.byName.get(one[0])?.id, one]));
+  const aliases = new Map(replayed.aliases);
+  const records = new Map(replayed.records.map((entry) => [`${entry.kind} ${entry.key}`, entry]));
+  const setChannel = (id: number, name: ChannelName, isLog: boolean, json: string): void => {
+    const settings = JSON.parse(json) as object;
+    if (isLog) logs.set(id, [name, { ...DEFAULT_LOG_SETTINGS, ...settings }]);
+    else queues.set(id, [name, { ...DEFAULT_QUEUE_SETTINGS, ...settings }]);
+  };
+  const handlers: Partial<RecordVisitor> = {
+    openChannel({ id, kind, name, baseId, settings }) {
+      if (baseId === 0) setChannel(id, name as ChannelName, kind === ChannelKind.log, settings);
+    },
+    channelSettings(id, settings) {
+      const [name] = queues.get(id) ?? logs.get(id) ?? [];
+      if (name !== undefined) setChannel(id, name, logs.has(id), settings);
+    },
+    deleteChannel: (id) => void (queues.delete(id) || logs.delete(id)),
+    registryPut: (kind, key, version, value) =>
+      void records.set(`${kind} ${key}`, { kind, key, version, value: JSON.parse(value) }),
+    registryRemove: (kind, key) => void records.delete(`${kind} ${key}`),
+    aliasSet: (alias, channel) => void aliases.set(alias, channel as ChannelName),
+    aliasRemove: (alias) => void aliases.delete(alias),
+    // Its visitor has to read past the record.
+    callOutcome: (reader) => new CallOutcomes(state.core.pipeline).restore(reader),
+  };
+  // All other records are about messages.
+  const visitor = new Proxy(handlers, {
+    get: (_, name: keyof RecordVisitor) => handlers[name] ?? ((): void => undefined),
+  }) as RecordVisitor;
+  journal.visitHeldBack((position, payload) => visitRecords(position, payload, visitor));
+  return {
+    queues: [...queues.values()],
+    logs: [...logs.values()],
+    aliases: [...aliases],
+    records: [...records.values()],
+  };
+}

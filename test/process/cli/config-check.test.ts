@@ -1,0 +1,181 @@
+import { existsSync } from 'node:fs';
+import { Server, Socket } from 'node:net';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { runProgram } from '../../../src/app/cli/program.js';
+import { SETTINGS } from '../../../src/app/settings.js';
+import { createInstance, type RunningBroker } from '../../../src/app/start.js';
+import { SystemClock } from '../../../src/base/clock.js';
+import { SystemIds } from '../../../src/base/ids.js';
+import {
+  BAD,
+  GOOD,
+  isList,
+  isWellFormed,
+  ODD,
+  PLAIN,
+  quick,
+  sampleOf,
+  SAMPLES,
+  useSurroundings,
+  WITH_LOGINS,
+  WITNESS,
+  type Values,
+} from '../../support/broker/bad-configurations.js';
+import { runCli } from '../../support/broker/cli.js';
+import { urlOf } from '../../support/broker/server.js';
+import { watchedLog } from '../../support/harness/internal-errors.js';
+import { sampled, SCALE, seedOr } from '../../support/harness/switches.js';
+
+const SEED = seedOr(1);
+const around = useSurroundings();
+
+async function check(values: Values, ...more: readonly string[]) {
+  const seen = { out: '', error: '' };
+  const code = await runProgram(['config', '--config', around.fileOf(values), ...more], {
+    environment: {},
+    out: (text) => (seen.out += text),
+    error: (text) => (seen.error += text),
+    input: () => Readable.from([]),
+    clock: new SystemClock(),
+  });
+  return { code, ...seen };
+}
+
+async function serve(values: Values, store?: string): Promise<RunningBroker> {
+  const place =
+    store === undefined ? { 'store.engine': 'memory' } : { 'store.path': join(around.folder, store) };
+  const config = around.configOf({ ...values, ...place });
+  return createInstance({
+    config,
+    clock: new SystemClock(),
+    ids: new SystemIds(),
+    log: watchedLog({}),
+  }).start();
+}
+
+/** Why the broker does not start, or undefined if it does. */
+function refusalOf(values: Values, store?: string): Promise<string | undefined> {
+  return serve(values, store).then(
+    (running) => running.stop(0).then(() => undefined),
+    (error: unknown) => (error as Error).message.replace(/^\S+ cannot start: /, ''),
+  );
+}
+
+function namesOf(key: string): RegExp {
+  return new RegExp(`${key}|${SETTINGS.find((one) => one.key === key)?.environment}`);
+}
+
+it('has a bad value for every list of the configuration', () => {
+  const lists = SETTINGS.filter(isList).map(({ key }) => key);
+  expect(lists.filter((key) => !(key in SAMPLES))).toEqual([]);
+  expect(Object.keys(SAMPLES).filter((key) => !SETTINGS.some((one) => one.key === key))).toEqual([]);
+});
+
+describe('polymq config', () => {
+  it('passes every kind of declaration, and opens no port, connection or store', async () => {
+    const [listen, connect] = [vi.spyOn(Server.prototype, 'listen'), vi.spyOn(Socket.prototype, 'connect')];
+    const store = join(around.folder, 'untouched');
+    const result = await check({
+      ...GOOD,
+      'store.path': store,
+      ...WITH_LOGINS,
+      'authentication.oidc.issuer': 'http://$TARGET/issuer',
+      'authentication.jwtAudience': 'polymq',
+      'otel.exporterOtlpEndpoint': 'http://$TARGET',
+    });
+    expect(result).toMatchObject({ code: 0, error: '' });
+    expect([listen.mock.calls, connect.mock.calls, existsSync(store)]).toEqual([[], [], false]);
+  });
+
+  it.each(BAD.filter(({ isConflict }) => !isConflict))(
+    'refuses as serve does: $title',
+    async ({ key, values }) => {
+      const [{ code, error }, refusal] = [await check(quick(values)), await refusalOf(quick(values))];
+      expect([code, refusal]).toEqual([2, expect.any(String)]);
+      expect(error).toMatch(namesOf(key));
+      // The schema's errors name the file's line, which a program's values do not have.
+      if (isWellFormed(values)) expect(error).toContain(`${refusal}\n`);
+    },
+  );
+
+  const odd = ODD.filter(({ values }) => isWellFormed({ ...PLAIN, ...values }));
+  it.each(sampleOf(odd, SCALE >= 1 ? odd.length : sampled(100), SEED))(
+    `agrees with serve (seed ${SEED}): $title`,
+    async ({ values }) => {
+      const whole = { ...quick(GOOD), ...values };
+      const [{ code, error }, refusal] = [await check(whole), await refusalOf(whole)];
+      expect(code, refusal ?? error).toBe(refusal === undefined ? 0 : 2);
+    },
+  );
+
+  it('names every declaration that fails, and still prints the settings', async () => {
+    const values = {
+      ...PLAIN,
+      'connectors.aws.queues': ['a b', 'fine'],
+      'connectors.amqp.queues': ['amq.mine'],
+    };
+    const { code, out, error } = await check(values);
+    expect([code, out]).toEqual([2, expect.stringContaining('amq.mine')]);
+    expect(error.trimEnd().split('\n')).toEqual([
+      expect.stringContaining('connectors.aws.queues[0] (a b): '),
+      expect.stringContaining('connectors.amqp.queues[0] (amq.mine): '),
+      expect.stringContaining('add --against-broker'),
+    ]);
+  });
+
+  it("reads a cluster node's files for NATS", async () => {
+    const { code, error } = await check({
+      'store.engine': 'nats',
+      'nats.url': '$TARGET',
+      'nats.caFilename': '$FOLDER/missing',
+    });
+    expect([code, error]).toEqual([2, expect.stringContaining('NATS_CA_FILENAME')]);
+  });
+});
+
+describe('polymq config against a running broker', () => {
+  let running: RunningBroker;
+  beforeAll(async () => {
+    running = await serve(quick(GOOD));
+  });
+  afterAll(() => running.stop(0));
+
+  it.each(BAD.filter(({ isConflict }) => isConflict))(
+    'finds what an empty store hides: $title',
+    async ({ key, values }) => {
+      expect(await check(quick(values))).toMatchObject({ code: 0, error: '' });
+      const { code, error } = await check(quick(values), '--api', urlOf(running, 'api'));
+      expect(code).toBe(2);
+      expect(error).toMatch(namesOf(key));
+      expect(running.broker.aliases()).not.toContainEqual(WITNESS);
+    },
+  );
+
+  it('passes a declaration that relies on an existing resource', async () => {
+    const values = { ...PLAIN, 'connectors.amqp.bindings': [{ source: 'events', destination: 'imported' }] };
+    expect((await check(values)).code).toBe(2);
+    const asked = await runCli(running, ['config', '--config', around.fileOf(values), '--against-broker']);
+    expect(asked).toMatchObject({ code: 0, error: '' });
+  });
+
+  it('exits with 1 if no broker answers', async () => {
+    const { code, error } = await check(PLAIN, '--api', `http://${around.target()}`);
+    expect([code, error]).toEqual([1, expect.stringContaining('No response from')]);
+  });
+});
+
+it('a single node that refuses a declaration has applied no other', async () => {
+  const declared = { ...PLAIN, 'connectors.amqp.queues': ['orders'] };
+  expect(await refusalOf(declared, 'disk')).toBeUndefined();
+  const changed = {
+    ...declared,
+    aliases: [WITNESS],
+    'connectors.amqp.queues': SAMPLES['connectors.amqp.queues']!.conflicting,
+  };
+  expect(await refusalOf(changed, 'disk')).toContain("inequivalent arg 'x-max-length'");
+  const running = await serve(declared, 'disk');
+  onTestFinished(() => running.stop(0));
+  expect(running.broker.aliases()).toEqual([]);
+});

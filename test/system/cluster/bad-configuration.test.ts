@@ -1,0 +1,341 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import type { InstanceParts } from '../../../src/app/instance.js';
+import { createInstance, type RunningBroker } from '../../../src/app/start.js';
+import { SystemClock } from '../../../src/base/clock.js';
+import { deferred } from '../../../src/base/deferred.js';
+import { SystemIds } from '../../../src/base/ids.js';
+import type { LogFields } from '../../../src/base/log.js';
+import type { ClusterStatus } from '../../../src/ops/cluster-status.js';
+import {
+  BAD,
+  GOOD,
+  isWellFormed,
+  ODD,
+  PLAIN,
+  quick,
+  sampleOf,
+  useSurroundings,
+  WITNESS,
+  type Values,
+} from '../../support/broker/bad-configurations.js';
+import { runCli } from '../../support/broker/cli.js';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import { nameOfCluster, removeCluster } from '../../support/cluster/test-cluster.js';
+import { watchedLog } from '../../support/harness/internal-errors.js';
+import { sampled, SCALE, seedOr } from '../../support/harness/switches.js';
+
+const SEED = seedOr(1);
+const PATIENTLY = { timeout: 120_000 };
+const around = useSurroundings();
+let nats: NatsServers;
+let clusters = 0;
+
+/** A node in this process. With one partition, a standby's `start` resolves only when it leads, so readiness is asked on its port. */
+class Node {
+  /** Its warnings and errors. */
+  readonly lines: string[] = [];
+  /** Resolves with the reason if it exits before it has reported ready. */
+  readonly refusal: Promise<string | undefined>;
+  /** Set if it has failed, or has asked to join again. */
+  failure: string | undefined;
+  readonly #instance: ReturnType<typeof createInstance>;
+  #api = '';
+  #hasStarted = false;
+
+  constructor(values: Values, more: Partial<InstanceParts>) {
+    const keep = (message: string, fields?: LogFields): void =>
+      void this.lines.push(`${message} ${JSON.stringify(fields)}`);
+    const hasPort = deferred<undefined>();
+    const open = (address: string | undefined): void => {
+      if (address === undefined) return;
+      this.#api = `http://${address}`;
+      hasPort.resolve(undefined);
+    };
+    const info = (message: string, fields?: LogFields): void => {
+      if (message === 'standby') open((fields?.['addresses'] as Record<string, string>)['api']);
+    };
+    const log = watchedLog({ info, warn: keep, error: keep });
+    const config = around.configOf(values);
+    this.#instance = createInstance({ config, clock: new SystemClock(), ids: new SystemIds(), log, ...more });
+    void this.#instance
+      .start()
+      .then((running) => {
+        this.#hasStarted = true;
+        open(`127.0.0.1:${running.address('api').port}`);
+        return running.ended;
+      })
+      .catch((error: unknown) => (error as Error).message)
+      .then((reason) => {
+        this.failure = reason;
+        hasPort.resolve(undefined);
+      });
+    this.refusal = hasPort.promise.then(async () => {
+      while (this.failure === undefined && (await this.ask('/ready'))?.status !== 200) await setTimeout(10);
+      return this.failure;
+    });
+  }
+
+  /** Undefined while the port is closed. */
+  ask(path: string, request: RequestInit = {}): Promise<Response | undefined> {
+    return fetch(this.#api + path, request).catch(() => undefined);
+  }
+
+  async status(): Promise<ClusterStatus | undefined> {
+    const response = await this.ask('/api/v1/cluster');
+    return response?.ok === true ? ((await response.json()) as ClusterStatus) : undefined;
+  }
+
+  /** Whether it leads the controller, and has applied its declarations. */
+  async leads(): Promise<boolean> {
+    if (!this.#hasStarted || (await this.status())?.leaseLeftMs === undefined) return false;
+    return (await this.ask('/api/v1/resources?kind=route'))?.ok === true;
+  }
+
+  cli(...args: readonly string[]): ReturnType<typeof runCli> {
+    const port = Number(new URL(this.#api).port);
+    return runCli({ address: (name) => ({ name, host: '127.0.0.1', port }) } as RunningBroker, args);
+  }
+
+  stop(): Promise<void> {
+    return this.#instance.stop(2_000);
+  }
+}
+
+/** A new cluster without nodes. Its leases are long, so that a slow machine does not move a partition. */
+function newCluster(partitions: number) {
+  const id = String(++clusters);
+  const nodes: Node[] = [];
+  onTestFinished(async () => {
+    await Promise.all(nodes.map((node) => node.stop()));
+    await removeCluster(id, nats.url);
+  });
+  const place = {
+    'store.engine': 'nats',
+    'nats.url': nats.url,
+    'nats.name': nameOfCluster(id),
+    'nats.replicas': 1,
+    'nats.partitions': partitions,
+    'nats.leaseMs': 20_000,
+  };
+  const start = (values: Values, more: Partial<InstanceParts> = {}): Node => {
+    nodes.push(new Node({ ...values, ...place }, more));
+    return nodes.at(-1)!;
+  };
+  const ready = async (values: Values, more: Partial<InstanceParts> = {}): Promise<Node> => {
+    const node = start(values, more);
+    expect(await node.refusal).toBeUndefined();
+    return node;
+  };
+  return { place, start, ready };
+}
+
+async function leaderAmong(...nodes: readonly Node[]): Promise<Node> {
+  for (;;) {
+    for (const node of nodes) {
+      expect(node.failure).toBeUndefined();
+      if (await node.leads()) return node;
+    }
+    await setTimeout(10);
+  }
+}
+
+async function expectUntouched(leader: Node): Promise<void> {
+  expect(await (await leader.ask('/api/v1/aliases'))?.text()).not.toContain(WITNESS.alias);
+  expect(await leader.status()).not.toHaveProperty('skippedDeclarations');
+}
+
+/** Does what a client could: deletes the AMQP queue, and declares it again with these arguments. */
+async function replaceQueue(node: Node, name: string, args?: object): Promise<void> {
+  expect(await node.cli('resources', 'delete', 'amqp-queue', name, '--yes')).toMatchObject({ code: 0 });
+  if (args === undefined) return;
+  const request = { method: 'POST', headers: { 'content-type': 'application/json' } };
+  const created = await node.ask('/api/v1/resources/amqp-queue', {
+    ...request,
+    body: JSON.stringify({ name, arguments: args }),
+  });
+  expect(created?.status).toBe(201);
+}
+
+describe.skipIf(natsMissing !== undefined)('a bad configuration', PATIENTLY, () => {
+  beforeAll(async () => {
+    nats = await startNats();
+  });
+  afterAll(() => nats.stop());
+
+  /** The extended suite runs each case with one of the two layouts, and the seed says which. */
+  const withLayouts = <T>(cases: readonly T[], count: number) =>
+    sampleOf(cases, count, SEED).map((one, i) => ({ ...one, partitions: (i + SEED) % 2 === 0 ? 1 : 3 }));
+
+  const bad = BAD.filter(({ values }) => isWellFormed(values));
+  it.each(withLayouts(bad, SCALE >= 1 ? bad.length : sampled(40)))(
+    `stops only the nodes that have it (seed ${SEED}): $title, $partitions partition(s)`,
+    async ({ values, partitions }) => {
+      const cluster = newCluster(partitions);
+      const good = quick(GOOD);
+      const refused = async (count: number): Promise<void> => {
+        const reasons = await Promise.all(
+          Array.from({ length: count }, () => cluster.start(quick(values)).refusal),
+        );
+        const { error } = await checked;
+        const [, reason] = /^polymq: (.*)/.exec(error)!;
+        expect(reasons).toEqual(reasons.map(() => expect.stringContaining(reason!) as string));
+      };
+      const first = await cluster.ready(good);
+      const others = await Promise.all([cluster.ready(good), cluster.ready(good)]);
+      const checked = others[0].cli(
+        'config',
+        '--config',
+        around.fileOf({ ...quick(values), ...cluster.place }),
+        '--against-broker',
+      );
+      expect((await checked).code).toBe(2);
+
+      // On one node.
+      await refused(1);
+      await expectUntouched(first);
+      // On a minority, while the controller changes its leader.
+      await Promise.all([refused(2), first.stop()]);
+      await expectUntouched(await leaderAmong(...others));
+      // On all, which start together.
+      await Promise.all(others.map((node) => node.stop()));
+      await refused(3);
+      await expectUntouched(await cluster.ready(good));
+    },
+  );
+
+  const odd = ODD.filter(({ values }) =>
+    isWellFormed({ ...PLAIN, ...values, 'store.engine': 'nats' }),
+  ).flatMap((one) => [
+    { ...one, base: quick(GOOD), what: 'with' },
+    { ...one, base: quick(PLAIN), what: 'without' },
+  ]);
+  it.each(withLayouts(odd, sampled(40)))(
+    `is refused, or its node can lead (seed ${SEED}): $title, $what declarations, $partitions partition(s)`,
+    async ({ values, base, partitions }) => {
+      const cluster = newCluster(partitions);
+      const first = await cluster.ready(quick(GOOD));
+      const node = cluster.start({ ...base, ...values });
+      if ((await node.refusal) !== undefined) return expectUntouched(await leaderAmong(first));
+      await first.stop();
+      expect(await (await leaderAmong(node)).status()).not.toHaveProperty('skippedDeclarations');
+    },
+  );
+
+  describe.each([1, 3])('with %i partition(s)', (partitions) => {
+    const AMQP = {
+      host: '127.0.0.1',
+      'api.port': 0,
+      'connectors.amqp.enable': true,
+      'connectors.amqp.port': 0,
+      'connectors.amqp.tlsPort': 0,
+    };
+    const DECLARED = { ...AMQP, 'connectors.amqp.queues': ['orders', 'emails'] };
+    const PLACE = 'connectors.amqp.queues[0] (orders)';
+    const LIMITED = { 'x-max-length': 5 };
+
+    it('is refused on an empty cluster, which then starts with a good one', async () => {
+      const cluster = newCluster(partitions);
+      const values = { ...AMQP, aliases: [WITNESS], 'connectors.amqp.queues': ['amq.mine'] };
+      expect(await cluster.start(values).refusal).toContain('connectors.amqp.queues[0] (amq.mine): ');
+      await expectUntouched(
+        await leaderAmong(...(await Promise.all([cluster.ready(DECLARED), cluster.ready(DECLARED)]))),
+      );
+    });
+
+    it('that a client has caused is skipped and named, until the conflict ends', async () => {
+      const cluster = newCluster(partitions);
+      const first = await cluster.ready(DECLARED);
+      const others = await Promise.all([cluster.ready(DECLARED), cluster.ready(DECLARED)]);
+      await replaceQueue(first, 'orders', LIMITED);
+      await replaceQueue(first, 'emails');
+      await first.stop();
+      const leader = await leaderAmong(...others);
+      const skipped = {
+        count: 1,
+        declarations: [{ place: PLACE, reason: expect.stringContaining('x-max-length') as string }],
+      };
+      for (const node of others) {
+        await expect.poll(() => node.status()).toMatchObject({ skippedDeclarations: skipped });
+        expect((await node.cli('cluster', 'status')).out).toContain(`- ${PLACE}: inequivalent arg`);
+      }
+      const metrics = async (): Promise<string | undefined> => (await leader.ask('/metrics'))?.text();
+      expect(await metrics()).toContain(`polymq_cluster_declaration_skipped{declaration="${PLACE}"} 1`);
+      expect(leader.lines.filter((line) => line.startsWith('Skipped a declaration'))).toEqual([
+        expect.stringContaining(PLACE),
+      ]);
+      await expect
+        .poll(async () => (await leader.cli('resources', 'get', 'amqp-queue', 'emails')).code)
+        .toBe(0);
+
+      await replaceQueue(leader, 'orders');
+      for (const node of others)
+        await expect.poll(() => node.status(), { timeout: 60_000 }).not.toHaveProperty('skippedDeclarations');
+      expect(await metrics()).not.toContain('polymq_cluster_declaration_skipped{');
+      expect((await leader.cli('resources', 'get', 'amqp-queue', 'orders')).code).toBe(0);
+      expect(others.map(({ failure }) => failure)).toEqual([undefined, undefined]);
+    });
+
+    it('that a client has caused keeps out only a node whose configuration is new', async () => {
+      const cluster = newCluster(partitions);
+      const file = join(around.folder, `definitions-${partitions}.json`);
+      writeFileSync(file, '{"queues":[]}');
+      const values = { ...DECLARED, 'connectors.amqp.definitionsFile': file };
+      const newer = { ...values, 'connectors.amqp.exchanges': ['events'] };
+      const first = await cluster.ready(values);
+      const passedCheck = {};
+      await (await cluster.ready(newer, { passedCheck })).stop();
+      await replaceQueue(first, 'orders', LIMITED);
+
+      expect(await cluster.start(newer).refusal).toContain(PLACE);
+      expect(await cluster.start({ ...values, 'connectors.amqp.channelMax': 10 }).refusal).toContain(PLACE);
+      // The same process joins again.
+      await (await cluster.ready(newer, { passedCheck })).stop();
+      // All nodes restart.
+      await first.stop();
+      const restarted = await cluster.ready(values);
+      expect(restarted.lines).toContainEqual(expect.stringContaining('Some declarations conflict'));
+      expect(await restarted.status()).toMatchObject({ skippedDeclarations: { count: 1 } });
+      writeFileSync(file, '{"exchanges":[]}');
+      expect(await cluster.start(values).refusal).toContain(PLACE);
+    });
+
+    it('without the users of the store is refused', async () => {
+      const cluster = newCluster(partitions);
+      const users = [{ name: 'root', password: 'long-enough', admin: true }];
+      const first = await cluster.ready({
+        ...AMQP,
+        'authentication.enable': true,
+        'authentication.users': users,
+      });
+      expect(await first.cli('users', 'add', 'ann', '--token', 'root~long-enough')).toMatchObject({
+        code: 0,
+      });
+      expect(await cluster.start(AMQP).refusal).toContain('The store has users');
+    });
+
+    it("with MQTT's port taken is refused, although only the leader serves MQTT", async () => {
+      const cluster = newCluster(partitions);
+      await cluster.ready(PLAIN);
+      const taken = { ...PLAIN, 'connectors.mqtt.port': around.target().split(':')[1] };
+      expect(await cluster.start(taken).refusal).toContain('EADDRINUSE');
+    });
+  });
+
+  it("is refused for a client's transient queue only while that queue lives", async () => {
+    const cluster = newCluster(3);
+    const first = await cluster.ready({
+      ...PLAIN,
+      'connectors.amqp.queues': [{ name: 'orders', durable: false }],
+    });
+    const durable = { ...PLAIN, 'connectors.amqp.queues': ['orders'] };
+    await expect
+      .poll(async () => (await first.status())?.partitions?.every(({ owner }) => owner !== undefined))
+      .toBe(true);
+    expect(await cluster.start(durable).refusal).toContain("inequivalent arg 'durable'");
+    await first.stop();
+    await expectUntouched(await cluster.ready(durable));
+  });
+});
