@@ -2,7 +2,7 @@ import type { ChannelName } from '../channel-name.js';
 import { DEFAULT_LOG_SETTINGS } from '../log-types.js';
 import type { Journal } from '../ports/journal.js';
 import { DEFAULT_QUEUE_SETTINGS } from '../queue-types.js';
-import { CallOutcomes } from '../records/call-outcomes.js';
+import { readOutcome } from '../records/call-outcomes.js';
 import { ChannelKind, visitRecords, type RecordVisitor } from '../records/records.js';
 import type { PartitionState } from './checkpoint.js';
 import { definitionsOf, type Definitions } from './definitions.js';
@@ -38,7 +38,7 @@ export function followedDefinitions(state: PartitionState, journal: Journal): De
     aliasSet: (alias, channel) => void aliases.set(alias, channel as ChannelName),
     aliasRemove: (alias) => void aliases.delete(alias),
     // Its visitor has to read past the record.
-    callOutcome: (reader) => new CallOutcomes(state.core.pipeline).restore(reader),
+    callOutcome: (reader) => void readOutcome(reader),
   };
   // All other records are about messages.
   const visitor = new Proxy(handlers, {

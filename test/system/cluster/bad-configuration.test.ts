@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { InstanceParts } from '../../../src/app/instance.js';
 import { createInstance, type RunningBroker } from '../../../src/app/start.js';
 import { SystemClock } from '../../../src/base/clock.js';
@@ -99,8 +99,9 @@ class Node {
     return runCli({ address: (name) => ({ name, host: '127.0.0.1', port }) } as RunningBroker, args);
   }
 
-  stop(): Promise<void> {
-    return this.#instance.stop(2_000);
+  async stop(): Promise<void> {
+    // A node that has refused its configuration has stopped itself.
+    if (this.#hasStarted || this.failure === undefined) await this.#instance.stop(2_000);
   }
 }
 
@@ -175,23 +176,20 @@ describe.skipIf(natsMissing !== undefined)('a bad configuration', PATIENTLY, () 
     async ({ values, partitions }) => {
       const cluster = newCluster(partitions);
       const good = quick(GOOD);
-      const refused = async (count: number): Promise<void> => {
-        const reasons = await Promise.all(
-          Array.from({ length: count }, () => cluster.start(quick(values)).refusal),
-        );
-        const { error } = await checked;
-        const [, reason] = /^polymq: (.*)/.exec(error)!;
-        expect(reasons).toEqual(reasons.map(() => expect.stringContaining(reason!) as string));
-      };
       const first = await cluster.ready(good);
       const others = await Promise.all([cluster.ready(good), cluster.ready(good)]);
-      const checked = others[0].cli(
-        'config',
-        '--config',
-        around.fileOf({ ...quick(values), ...cluster.place }),
-        '--against-broker',
-      );
-      expect((await checked).code).toBe(2);
+      const file = around.fileOf({ ...quick(values), ...cluster.place });
+      // It exits with 1 while a partition is moving to a new node.
+      const { code, error } = await vi.waitUntil(async () => {
+        const result = await others[0].cli('config', '--config', file, '--against-broker');
+        return result.code !== 1 && result;
+      }, PATIENTLY);
+      const [, reason = ''] = /^polymq: (.+)/.exec(error) ?? [];
+      expect([code, reason === '']).toEqual([2, false]);
+      const refused = async (count: number): Promise<void> => {
+        const nodes = Array.from({ length: count }, () => cluster.start(quick(values)));
+        for (const node of nodes) expect(await node.refusal).toContain(reason);
+      };
 
       // On one node.
       await refused(1);
