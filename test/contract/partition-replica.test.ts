@@ -26,7 +26,8 @@ class Rig {
   readonly clock = new ManualClock();
   readonly coordinator = new LocalCoordinator({ id: 'one' });
   readonly acquire = vi.spyOn(this.coordinator, 'acquire');
-  readonly election = new ControllerElection({ isGateway: false });
+  isChecked = true;
+  readonly election = new ControllerElection({ isGateway: false, isChecked: () => this.isChecked });
   readonly broker = { rest: vi.fn(() => Promise.resolve()), close: vi.fn(() => Promise.resolve()) };
   readonly journals: JournalRequest[] = [];
   /** What the other members report, by id. */
@@ -108,6 +109,19 @@ describe.each([0, 1])('a follower of partition %i is caught up', (partition) => 
 });
 
 describe('a follower of the controller partition', () => {
+  it('that has not checked its configuration counts as loading, and leads only if no other is ready', async () => {
+    const rig = new Rig();
+    rig.isChecked = false;
+    rig.others = { two: STANDBY };
+    await rig.start();
+    rig.poll(0);
+    await rig.pass(1_000);
+    expect([rig.election.about()['role'], rig.acquire.mock.calls]).toEqual(['loading', []]);
+    rig.others = { two: { ...STANDBY, role: 'loading' } };
+    await rig.pass(1_000);
+    expect(rig.election.leadership?.held).toBe(true);
+  });
+
   it('leaves the leadership to a standby until it has caught up itself', async () => {
     const rig = new Rig();
     rig.others = { two: STANDBY };

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { Server, Socket } from 'node:net';
 import { join } from 'node:path';
@@ -24,6 +25,7 @@ import {
   type Values,
 } from '../../support/broker/bad-configurations.js';
 import { runCli } from '../../support/broker/cli.js';
+import { programArguments } from '../../support/broker/process.js';
 import { urlOf } from '../../support/broker/server.js';
 import { watchedLog } from '../../support/harness/internal-errors.js';
 import { sampled, SCALE, seedOr } from '../../support/harness/switches.js';
@@ -123,6 +125,20 @@ describe('polymq config', () => {
       expect.stringContaining('connectors.amqp.queues[0] (amq.mine): '),
       expect.stringContaining('add --against-broker'),
     ]);
+  });
+
+  it('waits for the thread that compiles a transform, and then exits', () => {
+    const messageTransforms = [{ javascriptUdf: { functionName: 'f', code: 'function f(message {' } }];
+    const file = around.fileOf({
+      'connectors.gcp.enable': true,
+      'connectors.pubSub.transforms': true,
+      'connectors.pubSub.topics': [{ name: 'orders', messageTransforms }],
+    });
+    const args = [...programArguments(), 'config', '--config', file];
+    expect(spawnSync(process.execPath, args, { env: {}, encoding: 'utf8' })).toMatchObject({
+      status: 2,
+      stderr: expect.stringContaining('connectors.pubSub.topics[0] (orders): ') as string,
+    });
   });
 
   it("reads a cluster node's files for NATS", async () => {

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -312,6 +312,30 @@ describe.skipIf(natsMissing !== undefined)('a bad configuration', PATIENTLY, () 
         code: 0,
       });
       expect(await cluster.start(AMQP).refusal).toContain('The store has users');
+    });
+
+    it('that is skipped is named only to administrators', async () => {
+      const cluster = newCluster(partitions);
+      const file = join(around.folder, `removed-${partitions}.json`);
+      writeFileSync(file, '{}');
+      const users = [
+        { name: 'root', password: 'long-enough', admin: true },
+        { name: 'ann', password: 'long-enough', read: ['jobs'] },
+      ];
+      const values = { ...AMQP, 'authentication.enable': true, 'authentication.users': users };
+      const first = await cluster.ready(values);
+      const second = await cluster.ready({ ...values, 'connectors.amqp.definitionsFile': file });
+      rmSync(file);
+      await first.stop();
+      const skippedFor = async (user: string): Promise<unknown> => {
+        const response = await second.ask('/api/v1/cluster', {
+          headers: { authorization: `Bearer ${user}~long-enough` },
+        });
+        return ((await response?.json()) as ClusterStatus | undefined)?.skippedDeclarations;
+      };
+      const declarations = [{ place: expect.stringContaining(file) as string }];
+      await expect.poll(() => skippedFor('root')).toMatchObject({ count: 1, declarations });
+      expect(await skippedFor('ann')).toMatchObject({ count: 1, declarations: [] });
     });
 
     it("with MQTT's port taken is refused, although only the leader serves MQTT", async () => {

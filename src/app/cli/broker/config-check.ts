@@ -8,17 +8,21 @@ import type { ApiClient } from '../client/api-client.js';
 import { withBackup } from '../store/open-backup.js';
 import { CommandFailure, EXIT } from '../terminal/output.js';
 
+const ALIVE_MS = 60_000;
 const EMPTY_STORE_HINT =
   'The declarations were checked against an empty store. If they rely on resources that exist already, add --against-broker';
 
 /** Rejects with what would stop `serve`, on an empty store or with the definitions of the broker that `api` reaches. */
 export async function checkConfig(config: Config, clock: Clock, api: ApiClient | undefined): Promise<void> {
   const definitions = api === undefined ? NO_DEFINITIONS : await readDefinitions(api, clock);
+  // No timer or thread of a broker keeps the process alive, and a declaration may wait for one.
+  const alive = setInterval(() => undefined, ALIVE_MS);
   const { problems } = await checkFiles(config)
     .then(() => findProblems({ config, clock, definitions, hasSurvivors: config.store.engine === 'nats' }))
     .catch((error: unknown) => {
       throw new CommandFailure(EXIT.usage, [describeError(error)]);
-    });
+    })
+    .finally(() => clearInterval(alive));
   if (problems.length > 0)
     throw new CommandFailure(EXIT.usage, [...problems, ...(api === undefined ? [EMPTY_STORE_HINT] : [])]);
 }

@@ -141,6 +141,14 @@ export type Cluster = {
     /** The command that finalizes it. */ readonly command: string;
     /** The ids of the members to upgrade first. */ readonly olderNodes: ReadonlyArray<string>;
   };
+  /** Present while the cluster serves without declarations that cannot be applied. It does not affect `health`. */ readonly skippedDeclarations?: {
+    /** The id of the controller's leader, whose configuration has them. */ readonly node: string;
+    readonly count: number;
+    /** The leader lists up to 100, and other nodes only the first few. Empty unless the client is an administrator. */ readonly declarations: ReadonlyArray<{
+      /** Where it is in the configuration. */ readonly place: string;
+      readonly reason: string;
+    }>;
+  };
   /** The channel that was asked for. */ readonly channel?: {
     readonly name: string;
     readonly partition: number;
