@@ -244,7 +244,7 @@ export class Serving {
   setAliases(): Promise<void> {
     return this.applyDeclarations(
       this.#parts.config.aliases.map(({ alias, channel }, i) => ({
-        place: `aliases[${i}] (${alias} to ${channel})`,
+        place: `aliases[${i}] (ALIASES: ${alias}=${channel})`,
         apply: () => setAlias(this.#serves().broker, { alias, channel, replace: true }, undefined, CHANNELS),
       })),
     );

@@ -1,3 +1,4 @@
+import { sharedError } from '../../base/shared-error.js';
 import { AccessDenied } from '../../core/access/resource.js';
 import { BrokerError, type ErrorKind } from '../../core/errors.js';
 import { grpcStatus, type GrpcErrorTable } from '../../transport/grpc/service-calls.js';
@@ -57,9 +58,11 @@ export function brokerErrorOf(caught: unknown): BrokerError {
  * The status of every stream that the server closes on purpose. Clients match either Google's
  * phrase or the specification's to tell it from a failure, and then open a new stream.
  */
-export const STREAM_CLOSED = new StatusError(
-  status.UNAVAILABLE,
-  'The StreamingPull stream closed for an expected reason and should be recreated: the stream has been closed.',
+export const STREAM_CLOSED = sharedError(
+  new StatusError(
+    status.UNAVAILABLE,
+    'The StreamingPull stream closed for an expected reason and should be recreated: the stream has been closed.',
+  ),
 );
 
 /** Its text is Google's, which does not say what kind of resource is missing. */

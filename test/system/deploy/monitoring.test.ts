@@ -155,9 +155,11 @@ describe.skipIf(natsMissing !== undefined)('a cluster', () => {
     await expect.poll(queuesWithAge, { timeout: 30_000 }).toEqual(names);
     const exported = seriesOf(texts.join('')).map(({ name }) => name);
     const used = RULES.flatMap(({ expr }) => expr.match(/polymq_\w+/g) ?? []);
-    // This cluster has no Kafka, routes, TLS or quotas.
+    // This cluster has no Kafka, routes, TLS, quotas or declarations.
     expect(
-      used.filter((name) => !exported.includes(name) && !/_(kafka|route|certificate|quota)_/.test(name)),
+      used.filter(
+        (name) => !exported.includes(name) && !/_(kafka|route|certificate|quota|declaration)_/.test(name),
+      ),
     ).toEqual([]);
     await callDocumented(urlOf(cluster.leader, 'api'), 'GET /api/v1/cluster', 200, {
       query: { channel: 'a' },

@@ -1,3 +1,4 @@
+import { sharedError } from '../../../base/shared-error.js';
 import type { Slice } from '../../../base/slices.js';
 import { AmqpChannel } from '../channel/amqp-channel.js';
 import { type Command, CommandQueue } from '../channel/command-queue.js';
@@ -30,7 +31,9 @@ export interface ChannelsHost extends ChannelHost, RefusalHost {
   updateReading(): void;
 }
 
-const AFTER_ERROR = new ReplyError(406, 'the channel had been closed because of an earlier error');
+const AFTER_ERROR = sharedError(
+  new ReplyError(406, 'the channel had been closed because of an earlier error'),
+);
 
 interface OpenChannel {
   readonly channel: AmqpChannel;

@@ -1,3 +1,4 @@
+import { sharedError } from '../../../base/shared-error.js';
 import { OVER_BUDGET_TEXT, type BodyBudget } from '../../../base/body-budget.js';
 import { inflate, InflateError } from '../../../transport/bodies/inflate.js';
 import { status } from '../../../transport/grpc/status-codes.js';
@@ -6,7 +7,7 @@ import type { WholeRequest } from '../../../transport/http/whole-request.js';
 import { invalidArgument, StatusError } from '../errors.js';
 import { replyError } from './responses.js';
 
-const OVER_BUDGET = new StatusError(status.UNAVAILABLE, OVER_BUDGET_TEXT);
+const OVER_BUDGET = sharedError(new StatusError(status.UNAVAILABLE, OVER_BUDGET_TEXT));
 
 export interface BodyOptions {
   /** Largest body, decompressed. */
