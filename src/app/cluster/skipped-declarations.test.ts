@@ -7,7 +7,7 @@ import { LISTED_MAX, RETRY_MS, SkippedDeclarations } from './skipped-declaration
 function leader() {
   const state = { leads: true, logged: 0 };
   const clock = new ManualClock();
-  const log = { ...silentLog, error: () => void state.logged++ };
+  const log = { ...silentLog, error: () => (state.logged += 1) };
   const skipped = new SkippedDeclarations({ leads: () => state.leads, changed: () => undefined, clock, log });
   return { state, clock, skipped };
 }

@@ -37,6 +37,6 @@ export function loadDefinitions({ core, queues, logs, registry }: PartitionState
   const { ids, aliases } = queues.channels;
   for (const [name, settings] of from.queues) core.queues.createQueue(ids.take(), name, settings);
   for (const [name, settings] of from.logs) logs.adopt(new EventLog(ids.take(), name, settings));
-  for (const [alias, channel] of from.aliases) aliases.set(alias as ChannelName, channel);
+  for (const [alias, channel] of from.aliases) aliases.set(alias, channel);
   for (const entry of from.records) registry.put(entry, 0);
 }

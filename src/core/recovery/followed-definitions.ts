@@ -31,7 +31,10 @@ export function followedDefinitions(state: PartitionState, journal: Journal): De
       const [name] = queues.get(id) ?? logs.get(id) ?? [];
       if (name !== undefined) setChannel(id, name, logs.has(id), settings);
     },
-    deleteChannel: (id) => void (queues.delete(id) || logs.delete(id)),
+    deleteChannel(id) {
+      queues.delete(id);
+      logs.delete(id);
+    },
     registryPut: (kind, key, version, value) =>
       void records.set(`${kind} ${key}`, { kind, key, version, value: JSON.parse(value) }),
     registryRemove: (kind, key) => void records.delete(`${kind} ${key}`),
