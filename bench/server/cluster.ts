@@ -1,4 +1,4 @@
-import { partitionsFor } from '../../src/app/cli/cluster-init/partitions.js';
+import { partitionsFor } from '../../src/cluster/partitions/counts.js';
 import { startNats } from '../cluster/nats-servers.js';
 import { startCluster, type Cluster, type Shape } from '../cluster/nodes.js';
 import { nats as singleNats } from './nats.js';

@@ -30,10 +30,10 @@ x-polymq: &polymq
     NATS_URL: nats-1:4222,nats-2:4222,nats-3:4222
     NATS_MONITOR_URL: http://nats-1:8222,http://nats-2:8222,http://nats-3:8222
     NATS_REPLICAS: '3'
-    # The controller, and one partition for each node. A cluster that already has more keeps them.
+    # A new cluster gets seven partitions and spreads AMQP's queues, so it can grow to six nodes.
+    NATS_INITIAL_NODES: '3'
+    # An existing cluster keeps its partitions, unless you raise this above their number.
     NATS_PARTITIONS: '4'
-    # Spreads new AMQP queues over the nodes. Read about transactions in docs/settings.md before you add it to a cluster in use.
-    # CONNECTORS_AMQP_SPREAD_VHOSTS: '*'
   depends_on:
     nats-1: { condition: service_healthy }
     nats-2: { condition: service_healthy }

@@ -50,6 +50,7 @@ export interface NodeParts {
   readonly bus: Bus;
   readonly partitions: number;
   readonly format: RecordedFormat;
+  readonly plansForGrowth: boolean;
   /** New channels with these prefixes go to the controller partition. */
   readonly controllerPrefixes: readonly string[];
   readonly leaseMs: number;

@@ -24,8 +24,8 @@ persistence:
 
 # Used in cluster mode only.
 cluster:
-  # NATS_PARTITIONS is one more than this, from 4 to 16, unless `settings` or `config` sets it or there is an existingConfigSecret or existingSecrets.
-  # A cluster that already has more partitions keeps them.
+  # A new cluster gets the partitions for twice as many nodes, and at least for six, unless `settings` or `config` chooses them.
+  # A later change of the replicas leaves the partitions as they are.
   replicas: 3
   nats:
     # Required. Comma-separated servers, NATS 2.12 or later with the settings in deploy/README.md.
@@ -58,7 +58,7 @@ listeners:
 
 # Settings by their environment variable (docs/settings.md). They override the configuration file.
 # For example: { LOG_LEVEL: debug, STORE_MIN_FREE_BYTES: 1GiB, NATS_PARTITIONS: 8 }
-# In a new cluster, add CONNECTORS_AMQP_SPREAD_VHOSTS: '*', which spreads AMQP's queues over the nodes.
+# If you choose the partitions of a new cluster, also add CONNECTORS_AMQP_SPREAD_VHOSTS: '*', which spreads AMQP's queues over the nodes.
 settings: {}
 
 # The configuration file, written as YAML here or passed with `--set-file config=polymq.yaml`. It is stored in a ConfigMap.

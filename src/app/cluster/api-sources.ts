@@ -12,6 +12,7 @@ import { sums } from '../../ops/overview.js';
 import type { ApiSources } from '../serving/api-port.js';
 import { finalize, pendingUpgradeOf } from './finalize.js';
 import type { Membership } from './membership.js';
+import { nodesWithoutWork } from '../../cluster/health/nodes-without-work.js';
 
 const NO_LEASE = 'this node has no lease';
 const NO_CONTROLLER = 'this node does not reach the owner of the registry';
@@ -97,6 +98,7 @@ function clusterSource(node: ClusterNode, membership: Membership): ClusterSource
   const { coordinator } = membership.cluster;
   const status = membership.statusSource(() => ({
     partitions: partitionsOf(node, membership),
+    withoutWork: nodesWithoutWork(coordinator.members(), node.partitionCount),
     ...pendingUpgradeOf(node, coordinator),
   }));
   return Object.assign(status, { finalize: () => finalize(node, coordinator) });

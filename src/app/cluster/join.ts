@@ -33,6 +33,7 @@ import { openRecords } from './inventory/records.js';
 import { natsFiles, requireNatsFiles } from './nats-files.js';
 import { refuseOlderNodes } from './older-nodes.js';
 import type { Config } from '../settings.js';
+import { unlessClusterExists } from './new-cluster.js';
 
 /** Number of lease renewals per lease period. */
 const BEATS_PER_LEASE = 5;
@@ -78,10 +79,11 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
   try {
     await requirePermissions(nc, nats.name);
     if (parts.mustExist === true) await requireCluster(nc, parts.config);
+    const planned = await unlessClusterExists(nc, parts.config);
     // An existing cluster is read as it is, whatever NATS_PARTITIONS says.
-    const partitions = parts.mustExist === true ? 0 : nats.partitions;
-    const streams = await planClusterStreams({ nc, config: parts.config, partitions, problems, clock, log });
-    const config = keepingPartitions(parts.config, streams.partitionsFound);
+    const partitions = parts.mustExist === true ? 0 : planned.nats.partitions;
+    const streams = await planClusterStreams({ nc, config: planned, partitions, problems, clock, log });
+    const config = keepingPartitions(planned, streams.partitionsFound);
     const records = await openRecords(nc, bucketName(parts.config));
     if (parts.mustExist !== true && parts.isPatient !== true) await refuseOlderNodes(records, config, clock);
     const isPartitioned = partitions > 1;

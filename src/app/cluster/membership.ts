@@ -220,7 +220,7 @@ export class Membership {
     try {
       const { partitions } = cluster;
       if (partitions > config.nats.partitions)
-        log.info('The cluster keeps its partitions, which are more than NATS_PARTITIONS', { partitions });
+        log.info('The cluster has more partitions than NATS_PARTITIONS, and keeps them', { partitions });
       else requirePartitions(config, cluster.inventory.partitionCount);
       // Now, so that a node never reports ready and then finds that a partition's streams cannot be created.
       await prepareToServe(cluster.inventory, {

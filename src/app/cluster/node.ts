@@ -8,6 +8,7 @@ import type { InstanceParts } from '../instance.js';
 import { clusterLimits } from './cluster-limits.js';
 import { rememberFormat } from './finalize.js';
 import type { Membership } from './membership.js';
+import { plansForGrowth } from './new-cluster.js';
 
 /**
  * Sizes for every partition except the controller's. One node may lead all of them, and after a crash another node replays several at
@@ -38,6 +39,7 @@ export function createNode(
     leaseMs: config.nats.leaseMs,
     openJournal: (request) => membership.openJournal({ ...request, extentBytes }),
     format: membership.cluster.inventory,
+    plansForGrowth: plansForGrowth(config),
     generationOf: (partition) => membership.cluster.guard.generationOf(partition),
     limitsOf: (partition) => ({
       ...limits,

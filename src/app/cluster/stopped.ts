@@ -12,6 +12,7 @@ import { createJournalCache } from './journal-cache.js';
 import type { StoppedStoreParts } from '../store/stopped-store.js';
 import { readStoreFile, readStoreFileStateFirst, writeStoreFile } from '../store/store-file.js';
 import { restoreRouting, targetsBy } from '../store/stored-channels.js';
+import { asNewCluster, plansForGrowth } from './new-cluster.js';
 
 /** Exports all existing partitions into one file, however many the configuration names. */
 export function exportFromNats(parts: StoppedStoreParts, file: string): Promise<PortableStats> {
@@ -22,22 +23,31 @@ export function exportFromNats(parts: StoppedStoreParts, file: string): Promise<
 }
 
 export function importIntoNats(parts: StoppedStoreParts, file: string): Promise<PortableStats> {
-  const { config, ids } = parts;
+  const { ids } = parts;
+  const config = asNewCluster(parts.config);
   const { partitions } = config.nats;
-  return withCluster(parts, { mustExist: false, partitionsMin: partitions }, async (cluster, found) => {
-    // Check before creating any journal, so that a rejected import leaves the partition count unchanged.
-    for (let partition = 0; partition < found; partition++) {
-      const journal = await cluster.open(partition);
-      await mustBeEmpty(journal);
-      await journal.close();
-    }
-    if (found > partitions) {
-      const why = `the cluster has ${found} partitions, and that cannot be lowered. Set it to ${found} or more`;
-      throw new BrokerError('precondition', `NATS_PARTITIONS: ${why}`);
-    }
-    const items = partitions > 1 ? readStoreFileStateFirst(file) : readStoreFile(file);
-    return importCluster(cluster, items, { targetsBy: (registry) => targetsBy(registry, parts.config), ids });
-  });
+  return withCluster(
+    { ...parts, config },
+    { mustExist: false, partitionsMin: partitions },
+    async (cluster, found) => {
+      // Check before creating any journal, so that a rejected import leaves the partition count unchanged.
+      for (let partition = 0; partition < found; partition++) {
+        const journal = await cluster.open(partition);
+        await mustBeEmpty(journal);
+        await journal.close();
+      }
+      if (found > partitions) {
+        const why = `the cluster has ${found} partitions, and that cannot be lowered. Set it to ${found} or more`;
+        throw new BrokerError('precondition', `NATS_PARTITIONS: ${why}`);
+      }
+      const items = partitions > 1 ? readStoreFileStateFirst(file) : readStoreFile(file);
+      return importCluster(cluster, items, {
+        targetsBy: (registry) => targetsBy(registry, config),
+        plansForGrowth: plansForGrowth(config),
+        ids,
+      });
+    },
+  );
 }
 
 /** Acquires leadership of all partitions and calls `use`. `found` is how many already had a journal. */

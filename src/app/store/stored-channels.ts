@@ -19,7 +19,7 @@ export function targetsBy(registry: RegistryView, config?: Config): TargetOf {
   const rules = STORED.flatMap((stored) => stored.placement?.(registry) ?? []);
   return (kind, name) =>
     CONTROLLER_PREFIXES.some((prefix) => name.startsWith(prefix)) &&
-    !(maySpread && STORED.some((stored) => stored.isSpread?.(name, config)))
+    !(maySpread && STORED.some((stored) => stored.isSpread?.(name, config, registry)))
       ? ON_CONTROLLER
       : rules.map((rule) => rule(kind, name)).find((target) => target !== undefined);
 }

@@ -16,6 +16,7 @@ import { pause } from '../held-calls.js';
 import { KEY_SPACE, keySpaceOf } from '../keyed/keys.js';
 import type { CatalogAccess } from './catalog-access.js';
 import { CHANNEL_KINDS } from './records.js';
+import { SPREADS_BY_DEFAULT } from '../../core/ports/placement.js';
 
 /** An older node that was killed stays a member until its lease is ended. The leader tries this often, four times in each lease. */
 const ATTEMPTS_MAX = 16;
@@ -35,6 +36,8 @@ interface FormatParts {
   readonly format: RecordedFormat;
   readonly coordinator: Coordinator;
   readonly partitions: number;
+  /** Whether a new cluster gets `SPREADS_BY_DEFAULT`. */
+  readonly plansForGrowth: boolean;
   readonly leaseMs: number;
   readonly clusterClock: Clock;
   readonly log: Log;
@@ -64,7 +67,7 @@ export async function completeFormat(
 }
 
 function dueChanges(
-  { format, coordinator, partitions }: FormatParts,
+  { format, coordinator, partitions, plansForGrowth }: FormatParts,
   { registry }: OpenBroker,
   isNew: boolean,
 ): readonly Change[] {
@@ -73,6 +76,7 @@ function dueChanges(
   if (!used.includes(INDEPENDENT_PARTITIONS)) {
     changes.push(useStoreFeature(INDEPENDENT_PARTITIONS));
     changes.push({ do: 'put', ...KEY_SPACE, value: format.keySpace ?? partitions });
+    if (isNew && plansForGrowth) changes.push({ do: 'put', ...SPREADS_BY_DEFAULT, value: true });
   }
   const numbersCalls = format.numbersCalls === true || (isNew && isOnAllNodes(coordinator, NUMBERED_CALLS));
   if (numbersCalls && !used.includes(NUMBERED_CALLS)) changes.push(useStoreFeature(NUMBERED_CALLS));

@@ -11,7 +11,7 @@ import { putEntry } from '../../core/recovery/state-copy.js';
 import { emptyState, recoveredState, type StoppedParts } from '../../core/recovery/stopped-state.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { RegistryView } from '../../core/registry/types.js';
-import { ON_CONTROLLER } from '../../core/ports/placement.js';
+import { ON_CONTROLLER, SPREADS_BY_DEFAULT } from '../../core/ports/placement.js';
 import { FIRST_CHANNEL_ID } from '../catalog/records.js';
 import {
   catalogOf,
@@ -59,14 +59,19 @@ async function statesOf(cluster: StoppedCluster): Promise<PartitionState[]> {
   return states;
 }
 
-/**
- * Imports a store into the empty partitions of a cluster. `targetsBy` derives from the registry which channels must be
- * placed with a given routing target.
- */
+interface ImportOptions {
+  /** Derives from the registry which channels must be placed with a given routing target. */
+  readonly targetsBy: (registry: RegistryView) => TargetOf;
+  /** Whether the cluster gets `SPREADS_BY_DEFAULT`. */
+  readonly plansForGrowth: boolean;
+  readonly ids: IdSource;
+}
+
+/** Imports a store into the empty partitions of a cluster. */
 export async function importCluster(
   cluster: StoppedCluster,
   items: AsyncIterable<PortableItem>,
-  { targetsBy, ids }: { readonly targetsBy: (registry: RegistryView) => TargetOf; readonly ids: IdSource },
+  { targetsBy, ids, plansForGrowth }: ImportOptions,
 ): Promise<PortableStats> {
   const stores = (await openAll(cluster)) as [StoppedParts, ...StoppedParts[]];
   return importStates(stores, items, (whole, allInFirst) => {
@@ -76,6 +81,7 @@ export async function importCluster(
     for (const { kind, key, value } of CLUSTER_FEATURES.map(useStoreFeature))
       putEntry(whole, { kind, key, value, version: 1 });
     putEntry(whole, { ...KEY_SPACE, value: stores.length, version: 1 });
+    if (plansForGrowth) putEntry(whole, { ...SPREADS_BY_DEFAULT, value: true, version: 1 });
     const states = stores.map(emptyState);
     spread(whole, states, { targetOf: allInFirst ? () => ON_CONTROLLER : targetsBy(whole.registry), ids });
     return states;

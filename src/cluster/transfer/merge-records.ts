@@ -5,6 +5,7 @@ import type { RegistryStore } from '../../core/registry/registry-store.js';
 import type { RegistryEntry } from '../../core/registry/types.js';
 import { FIRST_CHANNEL_ID, HOLD_KIND, RECORD_KINDS } from '../catalog/records.js';
 import { KEY_SPACE, MOVE_KIND, moveIn, partitionOfKey, routingKeyOf, type Move } from '../keyed/keys.js';
+import { SPREADS_BY_DEFAULT } from '../../core/ports/placement.js';
 
 /** The registry kinds that describe how a cluster is partitioned. They mean nothing to another store. */
 const CLUSTER_KINDS: ReadonlySet<string> = new Set([
@@ -12,6 +13,7 @@ const CLUSTER_KINDS: ReadonlySet<string> = new Set([
   RECORD_KINDS.log,
   FIRST_CHANNEL_ID.kind,
   KEY_SPACE.kind,
+  SPREADS_BY_DEFAULT.kind,
   MOVE_KIND,
   HOLD_KIND,
 ]);

@@ -155,7 +155,7 @@ export const amqpConfigSchema = v.object({
   spreadVhosts: commaListSetting(
     v.string(),
     '',
-    'Comma-separated virtual hosts whose new queues are spread over the partitions of a [cluster](cluster.md). `*` means all, and `-NAME` leaves one out. There, a transaction is refused if it acknowledges messages of several partitions.',
+    'Comma-separated virtual hosts whose new queues are spread over the partitions of a [cluster](cluster.md). `*` means all, and `-NAME` leaves one out. If it is empty, that means all in a cluster that began with `NATS_INITIAL_NODES`, and otherwise none. In such a virtual host, a transaction is refused if it acknowledges messages of several partitions.',
   ),
   webSocketEnable: switchSetting('Serve AMQP over WebSocket, for browsers.'),
   webSocketPort: portSetting(15_678, 'Port for AMQP over WebSocket (subprotocol `amqp`).'),
@@ -274,7 +274,9 @@ export function withInitialUser(config: AmqpConfig): AmqpConfig {
 /** Ends the channel of a virtual host's delayed messages that have no queue yet. In a client's queue, a colon is refused or encoded. */
 export const DELAYS_SUFFIX = '.exchanges:delays';
 
-export function spreadsVhost({ spreadVhosts }: AmqpConfig, name: string): boolean {
+/** `byDefault` is the cluster's own choice, which applies while the setting is empty. */
+export function spreadsVhost({ spreadVhosts }: AmqpConfig, name: string, byDefault: boolean): boolean {
+  if (spreadVhosts === '') return byDefault;
   const entries = spreadVhosts.split(',').map((entry) => entry.trim());
   return !entries.includes(`-${name}`) && (entries.includes('*') || entries.includes(name));
 }

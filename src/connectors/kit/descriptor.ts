@@ -264,7 +264,7 @@ export interface StoredData<Settings = unknown> {
     registry: RegistryView,
   ): (kind: 'queue' | 'log', channel: ChannelName) => RoutingTarget | undefined;
   /** Whether an import into a cluster lets a channel of a `shared` connector leave the controller partition. */
-  isSpread?(channel: ChannelName, settings: Settings): boolean;
+  isSpread?(channel: ChannelName, settings: Settings, registry: RegistryView): boolean;
   /** Sets up the routing that an export needs to deliver outbox messages. The controller partition's broker comes first. */
   restoreRouting?(brokers: readonly [OwnBroker, ...OwnBroker[]]): void;
 }

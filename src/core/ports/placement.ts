@@ -3,6 +3,7 @@ import type { DeletionHolds } from './deletion-holds.js';
 import type { PartitionRecords, PartitionStore } from './partition-state.js';
 import { CONTROLLER } from './peer-partitions.js';
 import type { LeaseHolder } from '../reclaim-types.js';
+import type { RegistryView } from '../registry/types.js';
 
 /** The routing target of the controller partition. Nodes send this value to each other, so it cannot change. */
 export const ON_CONTROLLER = 'home';
@@ -24,6 +25,13 @@ export type RoutingTarget = ChannelTarget | { readonly key: string } | { readonl
  * fails without effect, with the code `fenced`. The removal has no entry in the batch's results.
  */
 export const CONTROLLER_FENCE = 'polymq.controller-fence';
+
+/** A registry entry of a cluster that was created to grow. There, connectors also spread the channels that they otherwise keep in the controller. */
+export const SPREADS_BY_DEFAULT = { kind: 'cluster.placement', key: 'spreads' } as const;
+
+export function spreadsByDefault(registry: Pick<RegistryView, 'get'>): boolean {
+  return registry.get(SPREADS_BY_DEFAULT.kind, SPREADS_BY_DEFAULT.key) !== undefined;
+}
 
 /** A two-way stream of chunks between two nodes, with credit-based flow control in each direction. */
 export interface NodeStream {

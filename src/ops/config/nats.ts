@@ -46,6 +46,13 @@ export const natsSettings = v.object({
       'The number can be raised but never lowered: a cluster that has more keeps them. With 1, one node does all the ' +
       'work and the others forward their clients to it.',
   ),
+  initialNodes: wholeSetting(
+    [0, 1000],
+    0,
+    'The number of nodes with which a new cluster begins, the same on all nodes. Such a cluster [can double](cluster.md#add-nodes): it gets at ' +
+      "least two partitions for each node and the controller, and spreads AMQP's queues. It has no effect on an existing cluster, or with " +
+      '`NATS_PARTITIONS=1`.',
+  ),
   inOrder: switchSetting(
     'Try the servers of `NATS_URL` in the listed order instead of in random order. Use it to prefer the nearest ' +
       'server, or to put all nodes on one server, which saves a network hop for forwarded requests.',

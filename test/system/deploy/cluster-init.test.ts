@@ -87,7 +87,7 @@ describe('polymq cluster init', () => {
       nats: {
         url: 'tls://[2001:db8::3]:4222,tls://mq-1.example.com:4222,tls://192.0.2.2:4222',
         inOrder: true,
-        partitions: 4,
+        partitions: 7,
       },
     });
   });
@@ -159,12 +159,14 @@ describe('polymq cluster init', () => {
 
   it("gives an added host the cluster's partitions, and says when they are too few", async () => {
     const copy = copyOfCluster('partitions');
-    expect((await init(copy, `${HOSTS.join()},mq-4`, '--add')).output).toContain('Set `partitions: 5`');
+    expect((await init(copy, `${HOSTS.join()},mq-4,mq-5,mq-6`, '--add')).output).not.toContain('too few');
+    const seven = `${HOSTS.join()},mq-4,mq-5,mq-6,mq-7`;
+    expect((await init(copy, seven, '--add')).output).toContain('Set `partitions: 15`');
     const file = join(copy, 'secrets.json');
     writeFileSync(file, JSON.stringify({ ...JSON.parse(read(file)), partitions: undefined }));
-    expect((await init(copy, `${HOSTS.join()},mq-4,mq-5`, '--add')).output).not.toContain('too few');
+    expect((await init(copy, `${seven},mq-8`, '--add')).output).not.toContain('too few');
     const partitionsOn = (host: string) => parse(read(copy, host, 'polymq.yaml')).nats.partitions;
-    expect(['mq-4', 'mq-5'].map(partitionsOn)).toEqual([4, undefined]);
+    expect(['mq-4', 'mq-8'].map(partitionsOn)).toEqual([7, undefined]);
   });
 
   it("writes a host's folder that works wherever it is mounted", async () => {

@@ -3,11 +3,12 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
-import { partitionsFor } from '../../../src/app/cli/cluster-init/partitions.js';
+import { partitionsFor } from '../../../src/cluster/partitions/counts.js';
 import { configuredEndpoints } from '../../../src/connectors/kafka/network/advertised.js';
 import { ascending, deployedConfig, openPorts } from '../../support/deploy/deployed-settings.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { natsServer, oldNatsServer, program } from '../../support/harness/foreign.js';
+import { asNewCluster } from '../../../src/app/cluster/new-cluster.js';
 
 interface Service {
   readonly build?: string;
@@ -114,7 +115,9 @@ describe('the NATS servers of cluster.yaml', () => {
 
   it('are the store of every node, with three replicas and the partitions of cluster init', async () => {
     for (const { environment = {} } of servicesOf('cluster.yaml', 'polymq')) {
-      expect(await deployedConfig(environment)).toMatchObject({
+      const config = await deployedConfig(environment);
+      expect(config.nats.partitions, 'those of an existing cluster').toBe(4);
+      expect(asNewCluster(config)).toMatchObject({
         store: { engine: 'nats' },
         nats: {
           url: servers.map(({ name }) => `${name}:4222`).join(','),

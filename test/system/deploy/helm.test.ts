@@ -8,13 +8,17 @@ import { VERSION } from '../../../src/app/version.js';
 import { ascending, deployedConfig, openPorts } from '../../support/deploy/deployed-settings.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { program } from '../../support/harness/foreign.js';
+import { asNewCluster } from '../../../src/app/cluster/new-cluster.js';
 
 interface Named {
   readonly name: string;
 }
 
 interface Container {
-  readonly env: readonly (Named & { readonly value: string })[];
+  readonly env: readonly (Named & {
+    readonly value?: string;
+    readonly valueFrom?: { readonly configMapKeyRef: Named & { readonly key: string } };
+  })[];
   readonly ports: readonly (Named & { readonly containerPort: number })[];
   readonly volumeMounts: readonly (Named & { readonly mountPath: string })[];
 }
@@ -78,11 +82,18 @@ function render(values: object) {
   const workload = find('StatefulSet', 'Deployment')!;
   const pod = workload.spec.template;
   const [container] = pod.spec.containers;
-  // Kubernetes turns $$ into $.
-  const env = Object.fromEntries(container.env.map(({ name, value }) => [name, value.split('$$').join('$')]));
+  const dataOf = (name: string) =>
+    manifests.find(({ kind, metadata }) => kind === 'ConfigMap' && metadata.name === name)?.data;
+  const env = Object.fromEntries(
+    container.env.map(({ name, value, valueFrom }) => {
+      const source = valueFrom?.configMapKeyRef;
+      // Kubernetes turns $$ into $.
+      return [name, source ? dataOf(source.name)![source.key]! : value!.split('$$').join('$')];
+    }),
+  );
   const config = (): Promise<Config> => {
     const file = join(scratch.path, 'polymq.yaml');
-    writeFileSync(file, find('ConfigMap')?.data?.['polymq.yaml'] ?? '');
+    writeFileSync(file, dataOf(workload.metadata.name)?.['polymq.yaml'] ?? '');
     return deployedConfig(env, { file });
   };
   return { kinds: manifests.map(({ kind }) => kind).sort(), find, workload, pod, container, env, config };
@@ -168,21 +179,29 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
 
   it('runs a cluster as a Deployment on the given NATS servers', async () => {
     const { kinds, workload, pod, config } = render(CLUSTER);
-    expect(kinds).toEqual(['Deployment', 'Service']);
+    expect(kinds).toEqual(['ConfigMap', 'Deployment', 'Service']);
     expect(workload.spec).toMatchObject({ replicas: 3 });
     expect(pod.spec).toHaveProperty('affinity.podAntiAffinity');
     expect(await config()).toMatchObject({ store: { engine: 'nats' }, nats: CLUSTER.cluster.nats });
   });
 
   it.each([
-    [{}, 4],
-    [{ cluster: { ...CLUSTER.cluster, replicas: 2 } }, 4],
-    [{ cluster: { ...CLUSTER.cluster, replicas: 7 } }, 8],
-    [{ cluster: { ...CLUSTER.cluster, replicas: 20 } }, 16],
+    [{}, 7],
+    [{ cluster: { ...CLUSTER.cluster, replicas: 2 } }, 7],
+    [{ cluster: { ...CLUSTER.cluster, replicas: 7 } }, 15],
+    [{ settings: { NATS_INITIAL_NODES: 0 } }, 4],
+    [{ config: { nats: { initialNodes: 5 } } }, 11],
     [{ settings: { NATS_PARTITIONS: 1 } }, 1],
     [{ config: { nats: { partitions: 2 } } }, 2],
-  ])('gives a cluster with the values %j %i partitions', async (values, partitions) => {
-    expect(await render({ ...CLUSTER, ...values }).config()).toMatchObject({ nats: { partitions } });
+  ])('gives a new cluster with the values %j %i partitions', async (values, partitions) => {
+    const config = await render({ ...CLUSTER, ...values }).config();
+    expect(asNewCluster(config)).toMatchObject({ nats: { partitions } });
+  });
+
+  it('changes neither the pods nor the partitions of an existing cluster with its replicas', async () => {
+    const doubled = render({ ...CLUSTER, cluster: { ...CLUSTER.cluster, replicas: 6 } });
+    expect(doubled.pod).toEqual(render(CLUSTER).pod);
+    expect(await doubled.config()).toMatchObject({ nats: { partitions: 4 } });
   });
 
   it.each([{ existingConfigSecret: 'own' }, { existingSecrets: ['own'] }])(

@@ -181,9 +181,9 @@ SECURITY_CLIENT_CERT: { key: security.clientCert, from: tls.clientCertificates{{
   {{- if $value }}{{ $_ := set $env $name $value }}{{ end -}}
 {{- end -}}
 {{- /* A variable would override the configuration file and the Secrets' variables, and the chart cannot read a Secret. */ -}}
-{{- $hasPartitions := or (hasKey $env "NATS_PARTITIONS") ($config.nats).partitions .Values.existingConfigSecret .Values.existingSecrets -}}
-{{- if and (eq .Values.mode "cluster") (not $hasPartitions) -}}
-  {{- $_ := set $env "NATS_PARTITIONS" (max 3 .Values.cluster.replicas | add1 | min 16 | toString) -}}
+{{- $plansPartitions := include "polymq.plansPartitions" . -}}
+{{- if and $plansPartitions (not (or .Values.existingConfigSecret .Values.existingSecrets)) -}}
+  {{- $_ := set $env "NATS_PARTITIONS" "4" -}}
 {{- end -}}
 {{- if or .Values.config .Values.existingConfigSecret -}}
   {{- $_ := set $env "POLYMQ_CONFIG" "/etc/polymq/config/polymq.yaml" -}}
@@ -198,7 +198,18 @@ SECURITY_CLIENT_CERT: { key: security.clientCert, from: tls.clientCertificates{{
   {{- /* Kubernetes expands $(NAME) in a value and turns $$ into $. */ -}}
   {{- $list = append $list (dict "name" $name "value" (replace "$" "$$" $value)) -}}
 {{- end -}}
+{{- /* The value is not in the pod template, so a change of the replicas replaces no pod. Only a new cluster uses it. */ -}}
+{{- if and $plansPartitions (not (or (hasKey $env "NATS_INITIAL_NODES") (hasKey ($config.nats | default dict) "initialNodes"))) -}}
+  {{- $source := dict "name" (printf "%s-size" (include "polymq.fullname" .)) "key" "initialNodes" -}}
+  {{- $list = append $list (dict "name" "NATS_INITIAL_NODES" "valueFrom" (dict "configMapKeyRef" $source)) -}}
+{{- end -}}
 {{- toYaml $list -}}
+{{- end }}
+
+{{/* Not empty when the chart chooses the partitions of a cluster, because neither `settings` nor `config` does. */}}
+{{- define "polymq.plansPartitions" -}}
+{{- $inFile := ((include "polymq.config" . | fromYaml).nats).partitions -}}
+{{- if and (eq .Values.mode "cluster") (not (or $inFile (.Values.settings).NATS_PARTITIONS)) }}true{{ end -}}
 {{- end }}
 
 {{/* Not empty when the API port refuses plain HTTP. */}}

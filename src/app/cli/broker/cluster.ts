@@ -17,6 +17,7 @@ const status = v.object(
     'channel',
     'partitions',
     'health',
+    'withoutWork',
     'pendingUpgrade',
     'skippedDeclarations',
   ),
@@ -54,6 +55,15 @@ function formatSkipped(skipped: v.InferOutput<typeof status>['skippedDeclaration
   ].join('');
 }
 
+function formatWithoutWork(found: v.InferOutput<typeof status>['withoutWork']): string {
+  if (found === undefined) return '';
+  return `
+These nodes cannot get any queues, because the cluster has too few partitions: ${found.nodes.map((id) => id.slice(0, SHORT_ID)).join(', ')}
+Set NATS_PARTITIONS=${found.partitionsAdvised} and restart the nodes one by one. They then get new queues.
+To spread the existing queues too, export the store and import it into a new cluster; see docs/cluster.md#add-nodes
+`;
+}
+
 function printStatus(found: v.InferOutput<typeof status>, terminal: Terminal): void {
   const { node, leaseLeftMs } = found;
   terminal.out(
@@ -77,6 +87,7 @@ function printStatus(found: v.InferOutput<typeof status>, terminal: Terminal): v
   if (found.partitions !== undefined) terminal.out(`\n${partitionsTable(found.partitions)}`);
   if (found.channel !== undefined)
     terminal.out(`${found.channel.name} is in partition ${found.channel.partition}\n`);
+  terminal.out(formatWithoutWork(found.withoutWork));
   terminal.out(formatPendingUpgrade(found.pendingUpgrade));
   const forwarded = found.members.flatMap(({ id, forwardedConnections: count }) =>
     count === undefined ? [] : `${id.slice(0, SHORT_ID)} (${count})`,

@@ -23,7 +23,7 @@ import type { Terminal } from '../terminal/output.js';
 import { size } from '../terminal/table.js';
 import { bindAddressOf } from './hosts.js';
 import { natsClientSettings, natsConfig } from './nats-config.js';
-import { partitionsFor } from './partitions.js';
+import { isEnoughFor, partitionsFor } from '../../../cluster/partitions/counts.js';
 import { createSecrets, formatSecrets, readSecrets, SECRETS_FILE, type ClusterSecrets } from './secrets.js';
 import { START_NATS, START_NODE, SYSTEMD_UNITS } from './systemd-units.js';
 
@@ -105,11 +105,10 @@ ${nextSteps(folder, secrets)}${partitionsAdvice(hosts.length, secrets)}`);
 }
 
 function partitionsAdvice(hosts: number, { partitions = Infinity }: ClusterSecrets): string {
-  const wanted = partitionsFor(hosts);
-  if (partitions >= wanted) return '';
+  if (isEnoughFor(partitions, hosts)) return '';
   return `
 The cluster was set up with ${partitions} partitions, which are too few for each of ${hosts} hosts to lead queues.
-Set \`partitions: ${wanted}\` or more under \`nats\` in every host's polymq.yaml, and restart the hosts one by one.
+Set \`partitions: ${partitionsFor(hosts)}\` under \`nats\` in every host's polymq.yaml, and restart the hosts one by one.
 `;
 }
 

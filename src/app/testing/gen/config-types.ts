@@ -40,6 +40,7 @@ export interface TestBrokerConfig {
         readonly requireExisting?: boolean | undefined;
         readonly replicas?: number | undefined;
         readonly partitions?: number | undefined;
+        readonly initialNodes?: number | undefined;
         readonly inOrder?: boolean | undefined;
         readonly gateway?: boolean | undefined;
         readonly compression?: boolean | undefined;

@@ -1,4 +1,4 @@
-import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
+import { ON_CONTROLLER, spreadsByDefault, type RoutingTarget } from '../../../core/ports/placement.js';
 import type { ConnectorPeers } from '../../kit/cluster-nodes.js';
 import { LeaderCall } from '../../kit/forwarding/leader-call.js';
 import type { LoginResult } from '../access/connector-access.js';
@@ -68,7 +68,8 @@ export class AmqpCluster {
       isShared: true,
       node: peers.self,
       locks,
-      spreads: (vhost) => parts.bridgeQueue === undefined && spreadsVhost(config, vhost),
+      spreads: (vhost) =>
+        parts.bridgeQueue === undefined && spreadsVhost(config, vhost, spreadsByDefault(broker.registry)),
       confirmed: (key) => placement.confirmed(key) && retries.repeat(async () => placement.confirmed(key)),
       repeat: (attempt) => retries.repeat(attempt),
       holdEnded(name) {

@@ -14,6 +14,7 @@ import { deadLetterRouter } from '../topology/dead-letter-router.js';
 import { Topology } from '../topology/topology.js';
 import { readAddress } from './addresses.js';
 import type { StompConfig } from '../stomp/config.js';
+import { spreadsByDefault } from '../../../core/ports/placement.js';
 
 /** No client uses these queues, so they need no time. */
 const STOPPED_CLOCK: Clock = { now: () => 0, after: () => ({ cancel: () => undefined }) };
@@ -43,10 +44,10 @@ export const stored: StoredData<{
     ),
   }),
 
-  isSpread: (channel, { connectors: { amqp } }) =>
+  isSpread: (channel, { connectors: { amqp } }, registry) =>
     channel.startsWith(PREFIX) &&
     !channel.endsWith(DELAYS_SUFFIX) &&
-    spreadsVhost(amqp, vhostOf(channel, amqp)),
+    spreadsVhost(amqp, vhostOf(channel, amqp), spreadsByDefault(registry)),
   // A message that a full queue refuses has to reach the queue's dead-letter exchange.
   restoreRouting: ([controller]) =>
     controller.registerRouter(ORIGIN_PROTOCOL, deadLetterRouter(topologyOf(controller))),

@@ -137,6 +137,15 @@ export const Cluster = object({
     ),
   ),
   health: v.optional(CLUSTER_HEALTH),
+  withoutWork: v.optional(
+    object(
+      {
+        nodes: list(text(), 'Their ids.'),
+        partitionsAdvised: integer('The value for `NATS_PARTITIONS` with which they get new queues.'),
+      },
+      'The members that can lead no queues, because the cluster has too few partitions. Absent if there are none.',
+    ),
+  ),
   pendingUpgrade: v.optional(
     object(
       {

@@ -137,6 +137,10 @@ export type Cluster = {
     /** What can still be stored in NATS. Absent if unknown. */ readonly freeBytes?: number;
     /** The age of the reading of NATS. Absent if there is no recent one. */ readonly ageMs?: number;
   };
+  /** The members that can lead no queues, because the cluster has too few partitions. Absent if there are none. */ readonly withoutWork?: {
+    /** Their ids. */ readonly nodes: ReadonlyArray<string>;
+    /** The value for `NATS_PARTITIONS` with which they get new queues. */ readonly partitionsAdvised: number;
+  };
   /** Present while the node knows that the upgrade is not finalized. It does not affect `health`. */ readonly pendingUpgrade?: {
     /** The command that finalizes it. */ readonly command: string;
     /** The ids of the members to upgrade first. */ readonly olderNodes: ReadonlyArray<string>;
