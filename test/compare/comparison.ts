@@ -237,10 +237,9 @@ export class Comparison {
     let outcome: Outcome = { steps: [], reference: {}, polymq: {} };
     for (const [index, step] of all.entries()) {
       const steps = all.slice(0, index + 1);
-      await Promise.all([
-        sessions[0]!.perform(this.#suite.forReference?.(step) ?? step),
-        sessions[1]!.perform(step),
-      ]);
+      // A cluster's reference is Polymq, which understands the whole step.
+      const understood = this.#isCluster ? step : (this.#suite.forReference?.(step) ?? step);
+      await Promise.all([sessions[0]!.perform(understood), sessions[1]!.perform(step)]);
       if (pace.pauseMs > 0) await sleep(pace.pauseMs);
       outcome = await observe(steps);
       for (let poll = 0; poll < pace.polls && differingObservers(outcome).length > 0; poll++) {
