@@ -79,7 +79,7 @@ export const EXEMPT_SETTINGS: Readonly<Record<string, readonly string[]>> = {
     ...settings('', 'STORE_PATH'),
     ...settings(
       'NATS_',
-      'NAME REQUIRE_EXISTING IN_ORDER GATEWAY USER PASSWORD TOKEN CREDENTIALS_FILENAME NKEY_FILENAME',
+      'NAME INITIAL_NODES REQUIRE_EXISTING IN_ORDER GATEWAY USER PASSWORD TOKEN CREDENTIALS_FILENAME NKEY_FILENAME',
     ),
     ...settings(
       'NATS_',
