@@ -95,9 +95,11 @@ async function account(world: World, history: History, dropped: number): Promise
 
 export async function retire(world: World, step: Retirement): Promise<void> {
   const { name, ifEmpty = false } = step;
+  const { broker } = world;
+  const controller = { login: broker.login, port: (listener: string) => broker.controller.port(listener) };
   const reader = await world.connect(amqp);
   const operator = await world.connect({
-    connect: (endpoint) => amqp.connect(step.isRemote ? world.broker.controller : endpoint),
+    connect: (endpoint) => amqp.connect(step.isRemote ? controller : endpoint),
   });
   const [scene, removeAll] = await setScene(world, step, reader);
   const senders = await Promise.all(step.ways.map((way) => WAYS[way](scene, way)));

@@ -52,7 +52,11 @@ export function interruptMembers(model: Model, isKill: boolean): void {
     if (isKill && model.setup.isCluster) {
       assume(!notes.has('has outlived a kill'), "the member's node is not the controller");
       notes.set('has outlived a kill', []);
-    } else model.update(group, () => ({ isLeased: undefined, dueAt: undefined }));
+    } else {
+      model.update(group, () => ({ isLeased: undefined, dueAt: undefined }));
+      // A released record has its place by offset again.
+      model.copies(group).sort((a, b) => a.serial! - b.serial!);
+    }
   }
 }
 
