@@ -54,7 +54,10 @@ export interface TakeOrder extends MessageRef {
   /** The queue or message group to move the message to. Absent: the message is deleted. */
   readonly to?: ChannelName | undefined;
   readonly replacement?: Replacement | undefined;
+  /** The message's own priority. 0 means that it has none, unless `isPriorityGiven` is set. */
   readonly priority?: number | undefined;
+  /** The sender has given the priority. It matters for 0, which ranks below none in a queue with `ordering`. */
+  readonly isPriorityGiven?: boolean | undefined;
   /** The message's own delivery limit in its new queue. */
   readonly limit?: Pick<MessagePolicy, 'maxReceiveCount' | 'maxReceiveQueue'> | undefined;
 }

@@ -18,6 +18,7 @@ import type { ChannelName } from '../../core/channel-name.js';
 import type { Resources } from '../api/resources/resources.js';
 import { runWaiting, type WaitingSteps } from './decode/waiting-steps.js';
 import { matcherOf, type Filter } from './filter.js';
+import { givenPriorityOf, senderFormatOf } from './sender-format.js';
 import { cursorText, type Cursor } from './refs.js';
 import type { Json } from '../api/responses/json.js';
 import { blockedAmong } from './blocked.js';
@@ -92,10 +93,12 @@ export class QueueReader {
 
   /** The format of the protocol that sent a message. Undefined for a native message. */
   formatOf({ message }: BrowsedMessage): MessageFormat | undefined {
-    const { manager } = this.#resources;
-    return manager.kinds
-      .map((kind) => manager.collection(kind).format)
-      .find((format) => format !== undefined && format.protocol === message.origin?.protocol);
+    return senderFormatOf(this.#resources.manager, message);
+  }
+
+  /** The priority that the sender gave a message, if any. */
+  priorityOf({ message }: BrowsedMessage): number | undefined {
+    return givenPriorityOf(this.#resources.manager, message);
   }
 
   /** The next page. It includes messages that have arrived since the first one. */

@@ -122,6 +122,7 @@ function planOf(
     replacement,
     // The dead-letter queue may have no priorities, and dead-lettering removed the message's own limit.
     priority: stored.priority,
+    isPriorityGiven: reader.priorityOf(browsed) !== undefined,
     limit:
       isToSource && maxReceiveCount > 0
         ? { maxReceiveCount, ...(maxReceiveQueue && { maxReceiveQueue }) }

@@ -63,6 +63,10 @@ export const AMQP_FORMAT: MessageFormat = {
       deadLetter: originOf(browsed, queue) ?? deadLetterOf(browsed, queue, 'its delivery limit'),
     };
   },
+  priorityOf(message) {
+    const parts = partsOf(message);
+    return parts && readable(parts.properties).priority;
+  },
   rewrite(browsed, redrive) {
     const { edit, shown, target } = redrive;
     const parts = partsOf(browsed.message);

@@ -1,7 +1,7 @@
 import type { Broker } from '../../../core/broker-api.js';
 import type { BrowsedMessage, Replacement } from '../../../core/browse-types.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { Tags } from '../../../core/message.js';
+import type { StoredMessage, Tags } from '../../../core/message.js';
 import type { MessageContent } from '../../../core/ports/observer.js';
 import type { Resource } from './resources.js';
 
@@ -58,6 +58,8 @@ export interface MessageFormat {
   show(message: BrowsedMessage, queue: QueuePlace): ShownMessage;
   /** The content of a message that leaves a queue of this protocol. Undefined: unchanged. Throws `invalid-argument` for a bad edit. */
   rewrite(message: BrowsedMessage, redrive: Redrive): Replacement | undefined;
+  /** The priority that the sender gave a message of this protocol. The stored priority is 0 for both 0 and none. */
+  priorityOf?(message: StoredMessage): number | undefined;
   /** The channel that a message with this group goes to in a queue of this protocol. Absent: the queue has no groups. */
   placeOf?(queue: QueuePlace, groupId: string): ChannelName;
   /** A sentence that says why no receiver of this queue gets a message without a group. Undefined if they do get it. */

@@ -107,7 +107,7 @@ export class Browser {
   async #takeOne(
     search: SlotSearch,
     found: Found,
-    { to, replacement, priority, limit }: TakeOrder,
+    { to, replacement, priority, isPriorityGiven, limit }: TakeOrder,
     { reason, client }: TakeRequest,
   ): Promise<TakeOutcome> {
     const { slot, sequence } = found;
@@ -129,6 +129,7 @@ export class Browser {
         isExactTarget: true,
         replacement,
         priority,
+        isPriorityGiven,
         limit,
         reRoutedFrom: '',
         keepExpiry: false,

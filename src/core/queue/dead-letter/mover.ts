@@ -32,7 +32,7 @@ import { expectCopy, reportArrived } from '../reports/enqueues.js';
 import { provenanceFrom, reportDeadLetter, reportLeaving } from '../reports/departures.js';
 import { isReporting, resourceNamed } from '../reports/reporting.js';
 
-export interface MoveOrder extends Pick<TakeOrder, 'replacement' | 'priority' | 'limit'> {
+export interface MoveOrder extends Pick<TakeOrder, 'replacement' | 'priority' | 'isPriorityGiven' | 'limit'> {
   readonly target: ChannelName;
   /** The caller has chosen the message group, or none. */
   readonly isExactTarget?: boolean;
@@ -208,7 +208,8 @@ export class Mover {
   /** Undefined for a message without one. The body is not read, so it is the priority that the message had in its queue. */
   #priorityOf(slot: number, order: MoveOrder): number | undefined {
     const { queues } = this.#core;
-    if (order.priority !== undefined) return order.priority || undefined;
+    if (order.priority === 0 && order.isPriorityGiven !== true) return undefined;
+    if (order.priority !== undefined) return order.priority;
     return priorityAt(queues.queueOf(slot).groupedQueue.settings, queues.table.priority(slot));
   }
 

@@ -241,6 +241,7 @@ export class Settlements {
           const order = {
             target: settlement.channel,
             priority: settlement.priorities?.[store.table.sequence(slot)],
+            isPriorityGiven: true,
             reRoutedFrom: queue.name,
             keepExpiry: true,
             keepLimit: true,

@@ -11,6 +11,7 @@ import { BrokerError } from '../../../core/errors.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import { moveConverter, type MoveConverter } from '../../messages/moved-message.js';
 import { VANISH_CAUSES, wouldVanish } from '../../messages/reach.js';
+import { givenPriorityOf } from '../../messages/sender-format.js';
 import { noRoomText, roomForMove } from '../../../connectors/kit/delivery/room.js';
 import { ANSWER_BYTES_MAX } from '../requests/limits.js';
 import type { Sender } from '../channels/topics.js';
@@ -34,7 +35,10 @@ export interface Moved {
 }
 
 /** Moves each message atomically. Messages that cannot be moved return to their place, with no delivery counted. */
-export async function moveToQueue({ client, senderId, from, max }: Move, to: ChannelName): Promise<number> {
+export async function moveToQueue(
+  { manager, client, senderId, from, max }: Move,
+  to: ChannelName,
+): Promise<number> {
   const { broker } = client;
   requireNeeds(client, MOVE.each.target, { channel: to, usesLog: false });
   if (broker.baseOf(to) === broker.baseOf(from))
@@ -53,7 +57,7 @@ export async function moveToQueue({ client, senderId, from, max }: Move, to: Cha
         `Cannot move more messages, so they are still in '${from}': ${noRoomText(to)}`,
       );
     await release(broker, leased.slice(tokens.length));
-    const settlement = { kind: 'move', channel: to, priorities: prioritiesOf(tokens) } as const;
+    const settlement = { kind: 'move', channel: to, priorities: prioritiesOf(manager, tokens) } as const;
     const report = { reason: MOVE_REASON, client: senderId };
     const { refused } = await broker.settle({ tokens, settlement, durable: true, report });
     return tokens.length - refused.length;
@@ -64,9 +68,13 @@ export async function moveToQueue({ client, senderId, from, max }: Move, to: Cha
 }
 
 /** The source may have no priorities, as a dead-letter queue often has not. */
-function prioritiesOf(deliveries: readonly Delivery[]): Record<number, number> {
-  const ranked = deliveries.filter(({ message }) => message.priority > 0);
-  return Object.fromEntries(ranked.map(({ sequence, message }) => [sequence, message.priority]));
+function prioritiesOf(manager: ResourceManager, deliveries: readonly Delivery[]): Record<number, number> {
+  const priorities: Record<number, number> = {};
+  for (const { sequence, message } of deliveries) {
+    const priority = givenPriorityOf(manager, message);
+    if (priority !== undefined) priorities[sequence] = priority;
+  }
+  return priorities;
 }
 
 /** Publishes the messages and then removes them from the queue. A crash in between duplicates them and loses none. */
