@@ -55,6 +55,28 @@ describe('fair message groups', () => {
     expect(await texts(7)).toEqual(['a0', 'b0', 'a1', 'b1', 'a2', 'a3', 'a4']);
   });
 
+  it('keep their turn when their message does not fit into a batch', async () => {
+    for (const [share, bytes] of Object.entries({ a: 10, b: 5000, c: 10, d: 10 }))
+      await broker.send([
+        { channel: `${queue}.g.${share}` as ChannelName, body: Buffer.alloc(bytes, share) },
+      ]);
+    const dispatchMode = { kind: 'lease', leaseMs: LEASE_MS } as const;
+    const request = { channel: queue, max: 10, maxBytes: 1000, waitMs: 0, dispatchMode };
+    const batches: string[] = [];
+    for (let i = 0; i < 3; i++)
+      batches.push((await broker.receive(request)).map((one) => decodeBody(one)[0]).join(''));
+    expect(batches).toEqual(['a', 'b', 'cd']);
+  });
+
+  it('keep their turn when their message comes back unsent', async () => {
+    for (const share of 'abcd') await send(share, 1);
+    await broker.settle({
+      tokens: await take(2),
+      settlement: { kind: 'nack', to: 'origin', cause: 'unsent' },
+    });
+    expect(await texts(4)).toEqual(['a0', 'b0', 'c0', 'd0']);
+  });
+
   it('are preferred while another group has a large share of the messages in flight', async () => {
     await send('a', 100);
     expect(await take(30)).toHaveLength(30);

@@ -51,6 +51,11 @@ function nextMemberOf(groupedQueue: GroupedQueue): Queue | undefined {
   );
 }
 
+/** For a member whose message did not fit. A large message could otherwise be passed over again and again. */
+function keepTurn(member: Queue): void {
+  member.groupedQueue.keepingTurns(() => member.groupedQueue.enroll(member));
+}
+
 /** Chooses the messages to dispatch: round-robin across groups, then by priority and sequence. */
 export class Picker {
   readonly #core: CoreContext;
@@ -103,7 +108,8 @@ export class Picker {
       }
       if (slots.length > before) this.#deadLetters.expireFront(member);
       member.batch = isBatch ? this.#batchOf(slots, before) : undefined;
-      groupedQueue.enroll(member);
+      if (slots.length === before && bytes === Infinity) keepTurn(member);
+      else groupedQueue.enroll(member);
       if (only !== undefined || (slots.length === before && member.eligible)) break;
     }
     if (slots.length > 0) return slots;
@@ -200,7 +206,7 @@ export class Picker {
       const queue = store.byId.get(store.table.queue(slot));
       if (queue === undefined) store.discardPicked(slot);
       else {
-        store.putBack(queue, slot);
+        queue.groupedQueue.keepingTurns(() => store.putBack(queue, slot));
         offer(store, queue.groupedQueue, slot);
       }
     }

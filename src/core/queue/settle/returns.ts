@@ -51,7 +51,10 @@ export class Returns {
     nack: Nack,
     later: Promise<void>[] = [],
   ): void {
-    this.#requeue(groupedQueue, leases, { to: nack.to, delayMs: nack.delayMs, endOf: () => nack }, later);
+    const how = { to: nack.to, delayMs: nack.delayMs, endOf: () => nack };
+    if (nack.cause === 'unsent')
+      groupedQueue.keepingTurns(() => this.#requeue(groupedQueue, leases, how, later));
+    else this.#requeue(groupedQueue, leases, how, later);
   }
 
   /** Like `requeue`, for leases that have reached their deadline. */

@@ -371,6 +371,18 @@ export class GroupedQueue extends MeteredChannel {
     this.#append(member);
   }
 
+  /** Runs `action`. The members that it enrolls have had no use of their turn, so they go to the front of the ring, in that order. */
+  keepingTurns(action: () => void): void {
+    const last = this.#ringTail;
+    action();
+    const first = last?.ringNext;
+    if (last === undefined || first === undefined) return;
+    (this.#ringTail as Queue).ringNext = this.#ringHead;
+    last.ringNext = undefined;
+    this.#ringHead = first;
+    this.#ringTail = last;
+  }
+
   /** Nothing else would remove them where all groups are locked by name, because no receiver goes round the ring there. */
   #dropDeleted(): void {
     let member = this.#ringHead;
