@@ -68,13 +68,17 @@ interface JoinParts {
   readonly log: Log;
 }
 
+function connectAsNode({ config, id, isRetry, log }: JoinParts): Promise<NatsConnection> {
+  requireNatsFiles(config.nats);
+  const connect = isRetry === true ? connectAgain : connectNats;
+  return connect({ ...natsAccess(config), inOrder: config.nats.inOrder, name: `polymq ${id}`, log });
+}
+
 /** Joins the configured cluster. Rejects with the reason when NATS cannot be used. */
 export async function joinCluster(parts: JoinParts): Promise<Cluster> {
   const { id, about, clock, log } = parts;
   const { nats } = parts.config;
-  requireNatsFiles(nats);
-  const connect = parts.isRetry === true ? connectAgain : connectNats;
-  const nc = await connect({ ...natsAccess(parts.config), inOrder: nats.inOrder, name: `polymq ${id}`, log });
+  const nc = await connectAsNode(parts);
   const problems = new NodeProblems();
   try {
     await requirePermissions(nc, nats.name);

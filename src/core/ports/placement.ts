@@ -3,7 +3,6 @@ import type { DeletionHolds } from './deletion-holds.js';
 import type { PartitionRecords, PartitionStore } from './partition-state.js';
 import { CONTROLLER } from './peer-partitions.js';
 import type { LeaseHolder } from '../reclaim-types.js';
-import type { RegistryView } from '../registry/types.js';
 
 /** The routing target of the controller partition. Nodes send this value to each other, so it cannot change. */
 export const ON_CONTROLLER = 'home';
@@ -29,7 +28,7 @@ export const CONTROLLER_FENCE = 'polymq.controller-fence';
 /** A registry entry of a cluster that was created to grow. There, connectors also spread the channels that they otherwise keep in the controller. */
 export const SPREADS_BY_DEFAULT = { kind: 'cluster.placement', key: 'spreads' } as const;
 
-export function spreadsByDefault(registry: Pick<RegistryView, 'get'>): boolean {
+export function spreadsByDefault(registry: { get(kind: string, key: string): unknown }): boolean {
   return registry.get(SPREADS_BY_DEFAULT.kind, SPREADS_BY_DEFAULT.key) !== undefined;
 }
 
