@@ -217,6 +217,59 @@ describe('an AMQP consumer whose output is held back', () => {
   });
 });
 
+it('does not count the timeout for what is still in the buffer of an MQTT worker', async () => {
+  const queue = await nativeQueue();
+  const worker = await mqttWorker([queue.name], MESSAGES);
+  const socket = lastSocketOf('mqtt');
+  socket.cork();
+  await queue.send(MESSAGES);
+  await until('the write', () => socket.writableLength > MESSAGES * BODY_BYTES);
+  worker.mqtt.unsubscribe(`$share/workers/queues/${queue.name}`);
+  const before = socket.writableLength;
+  await until('the end of the subscription', () => socket.writableLength > before);
+  clock.advance((ACK_TIMEOUT_SECONDS * 1000 * 7) / 8);
+  await untilInFlight(queue.channel, 1);
+  clock.advance(ACK_TIMEOUT_SECONDS * 1000);
+  await untilInFlight(queue.channel, 0);
+  expect((await countsOf(queue.channel)).ready).toBe(MESSAGES - 1);
+});
+
+it('does not count what a closing WebSocket discards', async () => {
+  const queue = await quorumQueue();
+  await pushing(stompWs).start(queue.name);
+  const socket = lastSocketOf(stompWs.listener);
+  socket.cork();
+  await queue.send(MESSAGES);
+  await until('the write', () => socket.writableLength > BODY_BYTES);
+  await queue.send(MESSAGES);
+  await untilInFlight(queue.channel, 2 * MESSAGES);
+  // A masked close frame without a status.
+  socket.emit('data', Buffer.of(0x88, 0x80, 0, 0, 0, 0));
+  socket.uncork();
+  await untilInFlight(queue.channel, 0);
+  expect((await countsOf(queue.channel)).ready).toBeGreaterThanOrEqual(MESSAGES);
+});
+
+it('counts what an MQTT client has been sent, although its buffer is never empty', async () => {
+  const queue = await nativeQueue();
+  await mqttWorker([queue.name], MESSAGES);
+  const socket = lastSocketOf('mqtt');
+  // Each write ends only when the next one waits, as with a client that is always behind.
+  const write = socket._write.bind(socket);
+  let end: (() => void) | undefined;
+  socket._write = (chunk: Buffer, encoding, done) => write(chunk, encoding, () => (end = done));
+  for (let i = 0; i < MESSAGES; i++) {
+    const before = socket.writableLength;
+    await queue.send(1);
+    await until('the write', () => socket.writableLength > before && end !== undefined);
+    if (i === 1 || i === 2) end!();
+  }
+  socket.destroy();
+  end!();
+  await untilInFlight(queue.channel, 0);
+  expect((await countsOf(queue.channel)).ready).toBe(1);
+});
+
 it('spares what a full network has left in the broker', async () => {
   const queue = await quorumQueue();
   const client = kept(await amqp.connect(endpoint));
@@ -240,7 +293,7 @@ it('spares the records of a share fetch whose response waits behind another', as
   const own = connect(endpoint.port('kafka'), '127.0.0.1');
   const wire = new KafkaWireClient(own);
   cuts.push(() => own.destroy());
-  const node = { host: '127.0.0.1', ...endpoint } as BrokerNode;
+  const node = { host: '127.0.0.1', ...endpoint } as unknown as BrokerNode;
   const members = ['first', 'second'].map(
     (group) => [group, new ShareMember(wire, 'member', group)] as const,
   );

@@ -1,4 +1,4 @@
-import { OutputProgress } from './output-progress.js';
+import { OutputProgress, type OutputPosition } from './output-progress.js';
 
 /** What a connection is charged for, besides its unsent output. `loading` is messages that are being read from the store for it. */
 export type Charge = 'loading' | 'unstored' | 'unsettled' | 'transactions';
@@ -103,6 +103,11 @@ export class Holder {
     if (this.line?.isDestroyed() !== false) return;
     this.measureOutput();
     if (this.outputBytes === 0) this.output.onEmpty();
+  }
+
+  /** Like `onWritten`, for a writer that knows which items the write has ended with. */
+  onWrittenUpTo(position: OutputPosition): void {
+    if (this.line?.isDestroyed() === false) this.output.onSent(position);
   }
 
   charge(kind: Charge, bytes: number): void {

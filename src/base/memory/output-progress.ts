@@ -6,13 +6,14 @@ export const NO_OUTPUT = 0 as OutputPosition;
 
 /**
  * Tells which items of a connection's output have left the process. It counts items and not bytes, because layers such as TLS and HTTP/2
- * add and reorder bytes. So it knows only what was written before the buffers were last empty.
+ * add and reorder bytes. So it knows only what was written before the buffers were last empty, unless the writer tells it more.
  */
 export class OutputProgress {
   readonly #hasSocket: boolean;
   #queued = 0;
   #written = 0;
   #sent = 0;
+  #isDiscarding = false;
 
   constructor(hasSocket: boolean) {
     this.#hasSocket = hasSocket;
@@ -23,6 +24,11 @@ export class OutputProgress {
     return this.#hasSocket ? (++this.#queued as OutputPosition) : NO_OUTPUT;
   }
 
+  /** The position of the latest item. */
+  get last(): OutputPosition {
+    return this.#queued as OutputPosition;
+  }
+
   /** Notes a write to the socket. Returns whether an item's progress depends on the end of that write. */
   onWrite(): boolean {
     this.#written = this.#queued;
@@ -31,7 +37,17 @@ export class OutputProgress {
 
   /** Notes that a write has ended, and that no buffer of the connection holds anything. */
   onEmpty(): void {
-    this.#sent = this.#written;
+    this.onSent(this.#written as OutputPosition);
+  }
+
+  /** Notes that the items up to this position have left. */
+  onSent(position: OutputPosition): void {
+    if (!this.#isDiscarding) this.#sent = Math.max(this.#sent, position);
+  }
+
+  /** From now on, writes report success although nothing is sent. */
+  onDiscard(): void {
+    this.#isDiscarding = true;
   }
 
   /** Whether the item is known to have begun to leave: it was sent, or it is the first one in the writes that have not ended. */

@@ -90,6 +90,7 @@ export class WebSocketStream extends Duplex {
     const sendMore = (error?: Error | null): void => {
       // A write to a closed WebSocket would fail, and destroy the stream together with its unread input. The close event follows.
       if (error || index === writes.length || this.#socket.readyState !== this.#socket.OPEN) {
+        if (index < writes.length) holderOf(this).output.onDiscard();
         done(error);
         return;
       }

@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { holderOf, type Holder } from '../../../base/memory/holder.js';
+import { NO_OUTPUT } from '../../../base/memory/output-progress.js';
 import type { Traffic } from '../counters.js';
 import { writeOutput } from '../../../transport/net/socket-memory.js';
 
@@ -24,6 +25,8 @@ export class Output {
   readonly #traffic: Traffic;
   #packets: Buffer[] | undefined;
   #bytes = 0;
+  /** The position of the last delivery among `#packets`, or of an earlier one. */
+  #position = NO_OUTPUT;
   #waiters: (() => void)[] | undefined;
   #onReplayRoom: (() => void) | undefined;
   #isClosed = false;
@@ -63,6 +66,7 @@ export class Output {
       if (due.push(this) === 1) setImmediate(flushAll);
     } else this.#packets.push(packet);
     this.#bytes += packet.length;
+    this.#position = this.#memory.output.last;
     if (this.#bytes >= BATCH_BYTES) this.flush();
   }
 
@@ -72,7 +76,13 @@ export class Output {
     const bytes = packets.length === 1 ? (packets[0] as Buffer) : Buffer.concat(packets, this.#bytes);
     this.#packets = undefined;
     this.#bytes = 0;
-    if (this.#stream.writable) writeOutput(this.#stream, bytes, this.#wake);
+    if (!this.#stream.writable) return;
+    // The buffer of a slow client is refilled before it is empty, so the end of each write has to count.
+    const position = this.#position;
+    writeOutput(this.#stream, bytes, (error) => {
+      if (!error) this.#memory.onWrittenUpTo(position);
+      this.#wake();
+    });
   }
 
   /** Resolves when it is no longer congested. */

@@ -20,6 +20,8 @@ import { requeue } from '../../../core/lease-ends.js';
 const OTHER_MEMBER_MS = 1000;
 /** A message waits for room for at most this part of its lease. If the lease expired instead, that would count as a delivery. */
 const WAITING_PART = 1 / 4;
+/** The part of a lease after which the connection's output is checked again. */
+const OUTPUT_CHECK_PART = 1 / 8;
 /** The value of a packet identifier in the state map, where an empty one would delete it. */
 export const PRESENT = Uint8Array.of(1);
 /** The key of the session's own queue among the sources, which is no valid filter. */
@@ -47,6 +49,9 @@ export class Deliveries {
     this.#parts = parts;
     this.#session = session;
     this.#link = link;
+    const unsettled = (): number[] =>
+      this.#inFlight.values().flatMap((one) => (one.qos === 1 && !one.isSettling ? one.publishesBefore : []));
+    link.publishes.heldAnswers.watch({ clock: parts.context.clock, unsettled });
   }
 
   /** Starts to consume a queue, unless it does already. `onEnd` gets the reason if the broker ends that. */
@@ -135,6 +140,10 @@ export class Deliveries {
     if (pending?.qos === 2 || this.#session.released?.has(packetId) === true)
       throw protocolError('A PUBACK cannot answer a message with QoS 2');
     if (pending === undefined) return;
+    if (pending.isSettling) {
+      this.#finish(packetId, pending);
+      return;
+    }
     this.#inFlight.delete(packetId);
     // Most libraries send the PUBACK when the handler returns, right behind the copy that it has published.
     const removal = reason >= FIRST_FAILURE ? 'reject' : 'ack';
@@ -233,11 +242,13 @@ export class Deliveries {
 
   #take(source: Source, deliveries: readonly Delivery[]): void {
     const waiting = this.#waiting[source.options.subscription === undefined ? 0 : 1];
-    for (const delivery of deliveries) waiting.push(source.hold(delivery));
+    const { clock } = this.#parts.context;
+    const now = clock.now();
+    for (const delivery of deliveries) waiting.push(source.hold(delivery, now));
     this.#pump();
     const { leaseMs } = source.options;
     if (leaseMs === 0 || waiting.at(-1)?.source !== source) return;
-    source.waitLimit ??= this.#parts.context.clock.after(leaseMs * WAITING_PART, () =>
+    source.waitLimit ??= clock.after(leaseMs * WAITING_PART, () =>
       this.#releaseWaiting(source, 'the client had no room for the message'),
     );
   }
@@ -318,7 +329,25 @@ export class Deliveries {
     pending.publishesBefore = this.#link.publishes.count;
     if (refusal !== undefined) this.#drop(pending, refusal);
     else if (qos === 0) source.ack(pending);
-    else this.#inFlight.set(packetId, pending);
+    else {
+      this.#inFlight.set(packetId, pending);
+      if (source.options.leaseMs > 0) this.#watchOutput(source);
+    }
+  }
+
+  /** Returns the messages that are still in the connection's buffers shortly before their leases expire, which would count. */
+  #watchOutput(source: Source): void {
+    const { clock } = this.#parts.context;
+    const { leaseMs } = source.options;
+    const stepMs = leaseMs * OUTPUT_CHECK_PART;
+    source.outputCheck ??= clock.after(stepMs, () => {
+      source.outputCheck = undefined;
+      const buffered = this.#inFlight.values().filter((one) => source.isBuffered(one));
+      const due = buffered.filter(({ leasedAt }) => clock.now() - leasedAt >= leaseMs - 2 * stepMs);
+      for (const pending of due) pending.isSettling = true;
+      source.release(due, requeue('unconfirmed'), 'the client has not read the message in time');
+      if (due.length < buffered.length) this.#watchOutput(source);
+    });
   }
 
   /** A QoS 2 message belongs to the member that was chosen for it [MQTT-4.8.2-4], so it moves to that session's queue first. */

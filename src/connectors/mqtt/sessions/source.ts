@@ -44,6 +44,8 @@ export interface Pending {
   isSettling: boolean;
   /** The `count` of the link's `publishes` when it was sent. */
   publishesBefore: number;
+  /** When the connection got it, by this node's clock. */
+  readonly leasedAt: number;
   /** Set when it is sent. */
   position: OutputPosition;
 }
@@ -56,6 +58,8 @@ export class Source {
   consumer: Consumer | undefined;
   /** Ends the wait of its deliveries that the connection has no room for. */
   waitLimit: Timer | undefined;
+  /** Runs while deliveries with a deadline may be in the connection's buffers. */
+  outputCheck: Timer | undefined;
   #acked: Pending[] = [];
 
   constructor(options: SourceOptions, memory: Holder, onError: (error: unknown) => void) {
@@ -65,7 +69,7 @@ export class Source {
   }
 
   /** Gives a delivery the options of its subscription, and charges it to the connection until it is settled. */
-  hold(delivery: Delivery): Pending {
+  hold(delivery: Delivery, leasedAt: number): Pending {
     const { subscription, claims, topic } = this.options;
     let copy = copyOf(delivery.message, topic);
     if (subscription !== undefined) copy = { ...copy, ...optionsFor(copy, subscription) };
@@ -76,6 +80,7 @@ export class Source {
       delivery,
       copy,
       qos: copy.qos,
+      leasedAt,
       isSettling: false,
       publishesBefore: 0,
       position: NO_OUTPUT,
@@ -106,8 +111,14 @@ export class Source {
     pending.position = this.#memory.output.next();
   }
 
+  /** Whether it is an unsettled delivery of this queue that has not begun to leave the broker. */
+  isBuffered({ source, isSettling, position }: Pending): boolean {
+    return source === this && !isSettling && !this.#memory.output.hasBegun(position);
+  }
+
   /** Requeues what was sent over a connection that has closed. */
   abandon(pendings: readonly Pending[]): void {
+    this.outputCheck?.cancel();
     for (const [cause, group] of byCauseOfClose(this.#memory, pendings))
       this.release(group, requeue(cause), 'the connection closed');
   }
