@@ -2,6 +2,7 @@
  * The rule for relays, which every protocol that has it shares: an acknowledgement waits for the outcomes of its client's earlier publishes,
  * and does not remove its message if one that may have been the message's copy was refused (ADR-0100).
  */
+import { HeldAnswers } from './held-answers.js';
 import { isBrokersDoing, REFUSAL_CAUSES, type RefusalCause } from './refusal-causes.js';
 
 /**
@@ -27,7 +28,19 @@ interface Group {
   readonly waiters: ((lastRefused: number) => void)[];
 }
 
-type OnOutcome = (group: Group, number: number, refusal: Refusal | undefined) => void;
+/** `mustKeep` is what `HeldAnswers` has found out, if the answer has waited there. */
+type OnOutcome = (
+  group: Group,
+  number: number,
+  refusal: Refusal | undefined,
+  mustKeep: boolean | undefined,
+) => void;
+
+/** What a publish needs from its ledger. */
+interface LedgerParts {
+  readonly onOutcome: OnOutcome;
+  readonly heldAnswers: HeldAnswers;
+}
 
 export interface Refusal {
   readonly cause: RefusalCause;
@@ -46,13 +59,15 @@ export class RecordedPublish {
   isRefusalFatal = false;
   readonly #number: number;
   readonly #group: Group;
-  #onOutcome: OnOutcome | undefined;
+  /** Undefined once it has its outcome. */
+  #ledger: LedgerParts | undefined;
+  #mustKeep: boolean | undefined;
 
-  constructor(number: number, group: Group, expectsAnswer: boolean, onOutcome: OnOutcome) {
+  constructor(number: number, group: Group, expectsAnswer: boolean, ledger: LedgerParts) {
     this.expectsAnswer = expectsAnswer;
     this.#number = number;
     this.#group = group;
-    this.#onOutcome = onOutcome;
+    this.#ledger = ledger;
   }
 
   accept(_how: Acceptance): void {
@@ -63,10 +78,22 @@ export class RecordedPublish {
     this.#end(refusal);
   }
 
+  /** Calls `answer`, which refuses the publish and tells its client, as soon as a later acknowledgement can be trusted. See `HeldAnswers`. */
+  whenAnswerable(cause: RefusalCause, answer: () => void): void {
+    if (this.#ledger === undefined || REFUSAL_CAUSES[cause] !== 'keeps-until-answered') {
+      answer();
+      return;
+    }
+    this.#ledger.heldAnswers.hold(this.#number, (mustKeep) => {
+      this.#mustKeep = mustKeep;
+      answer();
+    });
+  }
+
   #end(refusal: Refusal | undefined): void {
-    const onOutcome = this.#onOutcome;
-    this.#onOutcome = undefined;
-    onOutcome?.(this.#group, this.#number, refusal);
+    const ledger = this.#ledger;
+    this.#ledger = undefined;
+    ledger?.onOutcome(this.#group, this.#number, refusal, this.#mustKeep);
   }
 }
 
@@ -74,6 +101,8 @@ export class RecordedPublish {
 export class PublishLedger {
   /** The number of publishes so far. A delivery keeps this value, because only a later publish can be its copy. */
   count = 0;
+  /** Whatever delivers messages to this client must be watched here. */
+  readonly heldAnswers = new HeldAnswers();
   readonly #groups: Group[] = [];
   /** The number of the last publish whose refusal also keeps the originals that are acknowledged later. */
   #lastRefused = 0;
@@ -96,7 +125,7 @@ export class PublishLedger {
       this.#groups.push(group);
     }
     group.open++;
-    return new RecordedPublish(++this.count, group, expectsAnswer, this.#onOutcome);
+    return new RecordedPublish(++this.count, group, expectsAnswer, this.#parts);
   }
 
   /** Records a publish, and then runs `take`, which gives it an outcome or passes it on. Whatever `take` throws or rejects with refuses it. */
@@ -146,18 +175,22 @@ export class PublishLedger {
     return this.#lastRefusedByBroker >= Math.max(publishesBefore, 1);
   }
 
-  readonly #onOutcome: OnOutcome = (group, number, refusal) => {
+  readonly #onOutcome: OnOutcome = (group, number, refusal, mustKeep) => {
     if (refusal !== undefined && isBrokersDoing(refusal.cause))
       this.#lastRefusedByBroker = Math.max(this.#lastRefusedByBroker, number);
     const effect = refusal?.isAnswered === true ? REFUSAL_CAUSES[refusal.cause] : 'keeps';
     if (refusal === undefined || effect === 'left-to-client') this.#close(group, 0);
-    else if (effect === 'keeps-until-answered') this.#closeAfterInput(group, number);
-    else {
+    else if (effect === 'keeps-until-answered') {
+      if (mustKeep === undefined) this.#closeAfterInput(group, number);
+      else this.#close(group, mustKeep ? number : 0);
+    } else {
       this.#lastRefused = Math.max(this.#lastRefused, number);
       if (!refusal.isAnswered) this.#lastUnanswered = Math.max(this.#lastUnanswered, number);
       this.#close(group, number);
     }
   };
+
+  readonly #parts: LedgerParts = { onOutcome: this.#onOutcome, heldAnswers: this.heldAnswers };
 
   /** Keeps a refused publish open until the input that has already arrived is read. Its client has sent that without knowing the answer. */
   #closeAfterInput(group: Group, refused: number): void {

@@ -6,9 +6,11 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
 import { configFrom } from '../../../src/app/read-config.js';
 import { DESCRIPTORS } from '../../../src/app/serving/connectors.js';
+import { ManualClock } from '../../../src/base/clock.js';
 import { sessionChannel } from '../../../src/connectors/mqtt/topics/names.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
+import { ANSWER_HOLD_MS } from '../../../src/transport/publishes/held-answers.js';
 import { RecordedPublish } from '../../../src/transport/publishes/publish-ledger.js';
 import { isBrokersDoing, REFUSAL_CAUSES } from '../../../src/transport/publishes/refusal-causes.js';
 import { amqp } from '../../rig/clients/amqp.js';
@@ -55,7 +57,11 @@ function endpointOf(server: RunningBroker, user: string): Endpoint {
   return { port: (listener) => server.address(listener).port, login: { user, token: `password-of-${user}` } };
 }
 
-async function start(journal: MemoryJournal, { connectors, ...config }: ConfigOverrides = {}) {
+async function start(
+  journal: MemoryJournal,
+  { connectors, ...config }: ConfigOverrides = {},
+  clock?: ManualClock,
+) {
   const folder = temporaryFolder();
   const filePath = join(folder.path, 'policy.json');
   const writePolicy = (Write: boolean): void =>
@@ -67,6 +73,7 @@ async function start(journal: MemoryJournal, { connectors, ...config }: ConfigOv
   const server = await startServer({
     connectors: ['amqp', 'mqtt'],
     journal,
+    ...(clock && { clock }),
     config: {
       ...config,
       authentication: { enable: true, users: USERS },
@@ -113,12 +120,23 @@ async function prepare(stage: Stage, refusal: Refusal, relay: Relay, mqtt: MqttC
 }
 
 /** A library that knows of its channel's end throws, and sends nothing more. */
-async function forward({ client, acks }: Run, refusal: Refusal, timing: Timing): Promise<void> {
+async function forward(
+  { client, acks }: Run,
+  refusal: Refusal,
+  timing: Timing,
+  endHold: () => void,
+): Promise<void> {
   const copy = { body: Buffer.alloc(refusal.bodyBytes ?? 1), isInvalid: refusal.isInvalid === true };
   const relayAll = async (): Promise<void> => {
     for (const ack of acks) {
       client.publish(copy);
-      if (timing === 'after a round trip') await client.roundTrip();
+      if (timing !== 'right behind its copy') await client.roundTrip();
+      // An answer waits for a second check if the client has settled another message since the first.
+      for (let check = 0; timing === 'after the answer' && check < 2; check++) {
+        endHold();
+        await nextTurn();
+        await client.roundTrip();
+      }
       ack();
     }
   };
@@ -137,9 +155,14 @@ function fateOf({ broker }: RunningBroker, run: Run): Fate {
   return ready + inFlight > 0 ? 'kept' : 'forwarded';
 }
 
+const isAnswerHeld = ({ causes }: Refusal): boolean =>
+  causes.some((cause) => REFUSAL_CAUSES[cause] === 'keeps-until-answered');
+
 async function tryRefusal(refusal: Refusal, timing: Timing): Promise<void> {
   const journal = new MemoryJournal();
-  const { server, revokeWriteRight } = await start(journal, refusal.config);
+  const clock = isAnswerHeld(refusal) ? new ManualClock(Date.now()) : undefined;
+  const endHold = (): void => clock?.advance(ANSWER_HOLD_MS);
+  const { server, revokeWriteRight } = await start(journal, refusal.config, clock);
   const admin = await amqp.connect(endpointOf(server, 'admin'));
   const mqtt = await MqttConnection.open(endpointOf(server, 'admin'), {});
   onTestFinished(() => admin.cut());
@@ -151,7 +174,7 @@ async function tryRefusal(refusal: Refusal, timing: Timing): Promise<void> {
 
   const refuse = vi.spyOn(RecordedPublish.prototype, 'refuse');
   await refusal.begin?.(stage);
-  await Promise.all(runs.map((run) => forward(run, refusal, timing)));
+  await Promise.all(runs.map((run) => forward(run, refusal, timing, endHold)));
   for (let turn = 0; turn < TURNS_TO_READ; turn++) await nextTurn();
   await refusal.end?.(stage);
 
@@ -163,7 +186,13 @@ async function tryRefusal(refusal: Refusal, timing: Timing): Promise<void> {
       const expected = refusal.expected?.(run.relay, timing) ?? 'kept';
       return ALLOWED_FATES[expected].includes(fate) ? [] : [`${run.relay.name}: ${fate}, not ${expected}`];
     });
-  await expect.poll(wrongFates).toEqual([]);
+  if (clock !== undefined)
+    await Promise.allSettled(runs.map(({ client }) => client.lifetime.run(() => client.roundTrip())));
+  const check = (): string[] => {
+    endHold();
+    return wrongFates();
+  };
+  await expect.poll(check).toEqual([]);
   expect(refuse.mock.calls.map(([{ cause }]) => cause)).toEqual(expect.arrayContaining([...refusal.causes]));
 }
 
@@ -190,4 +219,7 @@ describe.each(REFUSALS)('$name', (refusal) => {
 
   if (refusal.end === undefined)
     it('meets a relay that acknowledges after a round trip', () => tryRefusal(refusal, 'after a round trip'));
+
+  if (isAnswerHeld(refusal))
+    it('meets a relay that acknowledges after the answer', () => tryRefusal(refusal, 'after the answer'));
 });

@@ -21,7 +21,7 @@ export interface Stage {
 /** `left-to-client` and `unroutable` are the only losses that docs/guarantees.md allows. `safe` is `kept` or `forwarded`. */
 export type Expectation = 'kept' | 'forwarded' | 'safe' | 'left-to-client' | 'unroutable';
 
-export type Timing = 'right behind its copy' | 'after a round trip';
+export type Timing = 'right behind its copy' | 'after a round trip' | 'after the answer';
 
 export interface Refusal {
   readonly name: string;
@@ -67,7 +67,7 @@ const unlessAnswered = ({ getsAnswers }: Relay): Expectation => (getsAnswers ? '
 const untilAnswered =
   (isAnswered: (relay: Relay) => boolean) =>
   (relay: Relay, timing: Timing): Expectation =>
-    isAnswered(relay) && timing === 'after a round trip' ? 'left-to-client' : 'kept';
+    isAnswered(relay) && timing === 'after the answer' ? 'left-to-client' : 'kept';
 
 /** The others get an answer and go on, or have asked for none. */
 const endsAtFullQueue = ({ name }: Relay): boolean => /transaction$|receipts$|^MQTT 3/.test(name);

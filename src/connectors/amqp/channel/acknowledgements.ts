@@ -66,6 +66,11 @@ export class Acknowledgements {
     return this.#unacked.size;
   }
 
+  /** See `DeliverySource`. */
+  unsettled(): readonly number[] {
+    return this.#unacked.publishesBefore();
+  }
+
   get ofConsumers(): number {
     return this.#ofConsumers;
   }

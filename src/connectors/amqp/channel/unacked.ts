@@ -54,6 +54,12 @@ export class UnackedDeliveries {
     this.#byTag.set(tag, unacked);
   }
 
+  /** See `DeliverySource.unsettled`. Settling a stream's delivery, or one that has timed out, removes nothing. */
+  publishesBefore(): number[] {
+    const removable = this.#byTag.values().filter((one) => one.late !== true && !isStreamDelivery(one));
+    return removable.map((one) => one.publishesBefore);
+  }
+
   /** The deliveries of one consumer, with their tags. */
   of(consumer: Consumer): readonly (readonly [number, Unacked])[] {
     return [...this.#byTag].filter(([, unacked]) => unacked.consumer === consumer);

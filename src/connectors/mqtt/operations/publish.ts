@@ -67,7 +67,10 @@ function passOn(peer: Peer, packet: Publish, recorded: RecordedPublish): void {
       message,
       error instanceof MqttError ? new BrokerError('invalid-argument', error.message) : error,
     );
-    const answer = (): void => replies.finish(reply, () => refuse(peer, packet, recorded, error));
+    const finish = (): void => replies.finish(reply, () => refuse(peer, packet, recorded, error));
+    const answer = recorded.expectsAnswer
+      ? (): void => recorded.whenAnswerable(causeOf(error), finish)
+      : finish;
     // A full queue of the bridged exchange refuses a message whose identifier has been stored. The client may use that one again.
     if (state !== undefined && isMatched && BrokerError.from(error).kind === 'limit')
       shared.writer.forget(session.stateKey('received', packetId), answer);

@@ -186,7 +186,8 @@ export class IncomingEndpoint extends LinkEndpoint implements IncomingLink {
       this.#deliver(delivery, EMPTY, ({ state }) => {
         const error = handler.tooLarge?.(delivery.sizeBytes, bytesMax, beginning);
         const outcome = { kind: 'rejected', error } as const;
-        delivery.settle(state?.kind === 'transactional' ? { ...state, outcome } : outcome);
+        if (state?.kind === 'transactional') delivery.settle({ ...state, outcome });
+        else delivery.recorded.whenAnswerable('too-large', () => delivery.settle(outcome));
       });
   }
 

@@ -178,14 +178,15 @@ class PublisherLink {
       (caught.code === 406 || (caught.code === 404 && this.#address === undefined));
     const error = isAboutMessage ? amqpErrorOf(caught) : caught;
     const isRejected = error instanceof AmqpError && !delivery.isSettled;
-    delivery.recorded.refuse({
-      cause: caught instanceof AmqpError ? 'invalid-message' : publishRefusalCauseOf(caught),
-      isAnswered: isRejected && !this.#link.isEnded,
-    });
+    const cause = caught instanceof AmqpError ? 'invalid-message' : publishRefusalCauseOf(caught);
     if (isRejected) {
-      delivery.settle({ kind: 'rejected', error });
+      delivery.recorded.whenAnswerable(cause, () => {
+        delivery.recorded.refuse({ cause, isAnswered: !this.#link.isEnded });
+        delivery.settle({ kind: 'rejected', error });
+      });
       return;
     }
+    delivery.recorded.refuse({ cause, isAnswered: false });
     // When the exchange is gone, RabbitMQ releases the message before it ends the link.
     if (caught instanceof ReplyError && caught.code === 404) delivery.settle(RELEASED);
     endLink(this.#connection, this.#link, error);

@@ -18,8 +18,30 @@ export function send(session: StompSession, frame: Frame): Promise<void> | undef
   return session.parts.amqp.ledger.receive(
     false,
     (caught) => refusalFor(frame, caught),
-    (recorded) => take(session, frame, recorded),
+    (recorded) => {
+      const onFailure = (caught: unknown): undefined => answerOrThrow(session, frame, recorded, caught);
+      try {
+        return take(session, frame, recorded)?.catch(onFailure);
+      } catch (caught) {
+        return onFailure(caught);
+      }
+    },
   );
+}
+
+/** An error that answers this frame alone may have to wait. The connection reports all others. */
+function answerOrThrow(
+  session: StompSession,
+  frame: Frame,
+  recorded: RecordedPublish,
+  caught: unknown,
+): undefined {
+  const refusal = refusalFor(frame, caught);
+  if (!refusal.isAnswered || frame.headers.has('transaction')) throw caught;
+  recorded.whenAnswerable(refusal.cause, () => {
+    session.parts.onError(caught, frame.headers.get('receipt'));
+    recorded.refuse(refusal);
+  });
 }
 
 function refusalFor({ headers }: Frame, caught: unknown): Refusal {
