@@ -13,7 +13,8 @@ export class OutputProgress {
   #queued = 0;
   #written = 0;
   #sent = 0;
-  #isDiscarding = false;
+  /** Set once writes are discarded. */
+  #lastBegun: number | undefined;
 
   constructor(hasSocket: boolean) {
     this.#hasSocket = hasSocket;
@@ -42,16 +43,16 @@ export class OutputProgress {
 
   /** Notes that the items up to this position have left. */
   onSent(position: OutputPosition): void {
-    if (!this.#isDiscarding) this.#sent = Math.max(this.#sent, position);
+    this.#sent = Math.max(this.#sent, position);
   }
 
-  /** From now on, writes report success although nothing is sent. */
-  onDiscard(): void {
-    this.#isDiscarding = true;
+  /** From now on, writes report success although nothing is sent. `hasSentMore`: something has left since the buffers were last empty. */
+  onDiscard(hasSentMore: boolean): void {
+    this.#lastBegun ??= this.#sent + (hasSentMore ? 1 : 0);
   }
 
   /** Whether the item is known to have begun to leave: it was sent, or it is the first one in the writes that have not ended. */
   hasBegun(position: OutputPosition): boolean {
-    return position <= Math.min(this.#sent + 1, this.#written);
+    return position <= Math.min(this.#lastBegun ?? this.#sent + 1, this.#written);
   }
 }

@@ -29,7 +29,9 @@ export class HeldAnswers {
   /** Returns the function that ends the watch. */
   watch(source: DeliverySource): () => void {
     this.#sources.add(source);
-    return () => void this.#sources.delete(source);
+    return () => {
+      if (this.#sources.delete(source) && this.#sources.size === 0) this.releaseAll();
+    };
   }
 
   /** Calls `release` when the answer may be sent, which is at once if the client has nothing to settle. */

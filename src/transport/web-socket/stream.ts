@@ -29,6 +29,8 @@ export class WebSocketStream extends Duplex {
   readonly #transport: Duplex;
   readonly #messages: Framing['messages'];
   readonly #packetEnd: Framing['packetEnd'];
+  /** More output was waiting when the last write ended. */
+  #isBehind = false;
   bytesRead = 0;
   bytesWritten = 0;
 
@@ -90,7 +92,8 @@ export class WebSocketStream extends Duplex {
     const sendMore = (error?: Error | null): void => {
       // A write to a closed WebSocket would fail, and destroy the stream together with its unread input. The close event follows.
       if (error || index === writes.length || this.#socket.readyState !== this.#socket.OPEN) {
-        if (index < writes.length) holderOf(this).output.onDiscard();
+        if (index < writes.length) holderOf(this).output.onDiscard(this.#isBehind || index + from > 0);
+        this.#isBehind = this.writableLength > writes.reduce((sum, { length }) => sum + length, 0);
         done(error);
         return;
       }
