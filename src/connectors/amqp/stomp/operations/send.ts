@@ -19,11 +19,12 @@ export function send(session: StompSession, frame: Frame): Promise<void> | undef
     false,
     (caught) => refusalFor(frame, caught),
     (recorded) => {
-      const onFailure = (caught: unknown): undefined => answerOrThrow(session, frame, recorded, caught);
+      const onFailure = (caught: unknown): void => answerOrThrow(session, frame, recorded, caught);
       try {
         return take(session, frame, recorded)?.catch(onFailure);
       } catch (caught) {
-        return onFailure(caught);
+        onFailure(caught);
+        return undefined;
       }
     },
   );
@@ -35,7 +36,7 @@ function answerOrThrow(
   frame: Frame,
   recorded: RecordedPublish,
   caught: unknown,
-): undefined {
+): void {
   const refusal = refusalFor(frame, caught);
   if (!refusal.isAnswered || frame.headers.has('transaction')) throw caught;
   recorded.whenAnswerable(refusal.cause, () => {
