@@ -174,8 +174,10 @@ describe('the alert rules and the Grafana dashboard', { timeout: 120_000 }, () =
     await autoCreate(wire, 'clicks');
     await commit(wire, 'counter', 'clicks', [0]);
     const partition = { partition: 0, channels: 1, owner: 'a', followers: [{ id: 'a', lag: 0 }] };
+    const declarations = [{ place: 'routes[0] (a)', reason: 'It failed' }];
+    const skippedDeclarations = { node: 'a', count: 1, declarations };
     const clusterNode = createStandbyMetrics({
-      cluster: () => ({ node: 'a', members: [], partitions: [partition] }),
+      cluster: () => ({ node: 'a', members: [], partitions: [partition], skippedDeclarations }),
       forwarded: () => ({ open: 0, total: 0, refused: 0 }),
       version: '1',
     });
