@@ -280,3 +280,24 @@ it('lets a caller wait for the refusal of a consumer whose link has broken', asy
   await broker.refresh([channel], { waitsForLeader: true });
   expect(onCancel.mock.calls).toMatchObject([[{ kind: 'forbidden' }]]);
 });
+
+it('requeues a stored delivery whose restored lock ends while the new leader waits for claims', async () => {
+  const { broker, gateway, successor, clock, own: former, crash } = await start();
+  const locked = 'locked' as typeof channel;
+  const group = 'locked.g.a' as typeof channel;
+  await broker.change([{ do: 'create-queue', channel: locked, settings: { subChannelMarks: ['.g.'] } }]);
+  await broker.send([{ ...message('a'), channel: group }]);
+  const lock = (await broker.groupLocks.acquire({ channel: locked, group, lockMs: 600_000, waitMs: 0 }))!;
+  const dispatchMode = { kind: 'lease', leaseMs: 0 } as const;
+  const [delivery] = await broker.receive({ channel: locked, lock, max: 1, waitMs: 0, dispatchMode });
+  await former.broker.flush();
+  gateway.bus.isIsolated = true;
+  gateway.bus.cut();
+  crash();
+  const own = await vi.waitUntil(() => successor.node.own.get(1), PATIENTLY);
+  const leased = [{ channel: locked, sequence: delivery!.sequence, attempt: 1, endsAt: lock.endsAt }];
+  await own.reclaim({ node: 'other', held: [], leased, settled: [], locks: [lock] });
+  await own.broker.groupLocks.release(lock);
+  await passTime(clock, WAIT_MS / 2, 100);
+  expect(own.broker.queueStats(locked)).toMatchObject({ ready: 1, inFlight: 0 });
+});

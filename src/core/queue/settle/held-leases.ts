@@ -112,7 +112,9 @@ export class HeldLeases implements NodeLeases {
       const slots: number[] = [];
       for (const [sequence, slot] of groupedQueue.inFlight) {
         store.queueOf(slot).lock?.leases.set(sequence, slot);
-        if (this.#isEndless(slot) && groupedQueue.nodeHolders?.has(slot) !== true) slots.push(slot);
+        // A lease has an earlier holder and no end if its restored lock has ended during the take-over.
+        const holder = groupedQueue.nodeHolders?.get(slot) ?? EARLIER_HOLDERS.ofCluster;
+        if (this.#isEndless(slot) && holder === EARLIER_HOLDERS.ofCluster) slots.push(slot);
         else this.#noteEarlierHolder(groupedQueue, slot);
       }
       const cause = this.#core.leadership === UNCONTESTED ? 'restarted' : 'interrupted';
