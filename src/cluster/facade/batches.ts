@@ -83,7 +83,11 @@ function sendAtomically(
   const sent = dispatcher.one(how, first.channel, (partition, leader, call) =>
     leader !== undefined && onlyAsLeader
       ? Promise.reject(notLeader())
-      : partition.send(messages, { ...own, call }),
+      : partition.send(messages, {
+          ...own,
+          ...(own.acks && { acks: dispatcher.withoutLost(own.acks, 'ack') }),
+          call,
+        }),
   );
   if (others.length === 0) return sent;
   return sent.then(async (outcomes) => {
@@ -104,7 +108,7 @@ export function settle(dispatcher: Dispatcher, request: SettleRequest): Promise<
   // Without a number, a repeated settlement is refused, which only the caller of a durable one acts on.
   const scope = { ...QUEUES, isNumbered: true, isRepeatable: request.durable !== true };
   const parts = dispatcher.parts(scope, request.tokens, (partition, tokens, call) =>
-    partition.settle({ ...request, tokens, call }),
+    partition.settle({ ...request, tokens: dispatcher.withoutLost(tokens, request.settlement.kind), call }),
   );
   return (
     onlyResultOf(parts) ??

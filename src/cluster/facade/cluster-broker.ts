@@ -102,7 +102,10 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     this.live = parts.live;
     this.#access = parts.access;
     this.#catalog = parts.access.catalog;
-    this.#dispatcher = new Dispatcher(parts);
+    this.#dispatcher = new Dispatcher({
+      ...parts,
+      withoutLost: (tokens, how) => this.holdings.withoutLost(tokens, how),
+    });
     this.batches = clusterBatches(parts.access, this.#dispatcher);
     const locks = routedLocks((queue, call) =>
       this.#at(repeatable(QUEUES), queue, ({ groupLocks }) => call(groupLocks)),
@@ -228,7 +231,11 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     if (controller?.isTakingOver === false && request.selectorSource === undefined) {
       // The waiting calls may requeue messages, which the new consumer must get first.
       this.#access.releaseIfCurrent();
-      return controller.broker.consume(request);
+      const onDeliveries: typeof request.onDeliveries = (deliveries, entry) => {
+        this.holdings.noteReissued(deliveries);
+        request.onDeliveries(deliveries, entry);
+      };
+      return controller.broker.consume({ ...request, onDeliveries });
     }
     return this.consumers.consume(request, record);
   }
@@ -241,9 +248,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
         : asked;
     // Its caller may be gone, and a lease without a deadline would never end.
     const waitMs = request.settlement.kind === 'extend' ? undefined : Infinity;
-    const answer = this.#access.pass(() => settle(this.#dispatcher, this.holdings.withoutLost(request)), {
-      waitMs,
-    });
+    const answer = this.#access.pass(() => settle(this.#dispatcher, request), { waitMs });
     return this.holdings.settling(request, answer);
   }
 

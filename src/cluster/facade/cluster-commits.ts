@@ -1,6 +1,7 @@
 import type { Commit, CommitResult } from '../../core/commit-types.js';
 import { BrokerError } from '../../core/errors.js';
 import { requireFeatureInUse, COMMITS } from '../../core/ports/store-features.js';
+import type { LeaseToken } from '../../core/queue-types.js';
 import type { Catalog } from '../catalog/catalog.js';
 import { ownChannelsOf } from '../partitions/routed-locks.js';
 import { numbered, QUEUES } from './batches.js';
@@ -27,7 +28,11 @@ export async function commitInPartition(
       'precondition',
       `Cannot change '${first.channel}' and '${apart.channel}' in one commit: they are in different partitions`,
     );
-  return dispatcher.one(numbered(QUEUES), first.channel, (partition, _leader, call) =>
-    partition.commit({ ...commit, call }),
-  );
+  return dispatcher.one(numbered(QUEUES), first.channel, (partition, _leader, call) => {
+    const settlements = commit.settlements?.map((one) => ({
+      ...one,
+      token: dispatcher.withoutLost([one.token], 'commit')[0] as LeaseToken,
+    }));
+    return partition.commit({ ...commit, settlements, call });
+  });
 }

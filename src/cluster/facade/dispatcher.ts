@@ -5,6 +5,7 @@ import type { CatalogAccess } from '../catalog/catalog-access.js';
 import type { ChannelKind } from '../catalog/records.js';
 import { HeldCalls, type Patience } from '../held-calls.js';
 import type { Partition } from '../partitions/partition.js';
+import type { Holdings } from './holdings.js';
 import type { Call, CallOptions, Routes } from './route.js';
 import type { CallNumber } from '../../core/call-types.js';
 
@@ -24,6 +25,11 @@ export interface Part<Item, Result> {
   readonly result: Promise<Result>;
 }
 
+interface DispatcherParts extends Patience, Pick<Holdings, 'withoutLost'> {
+  readonly access: CatalogAccess;
+  readonly routes: Routes;
+}
+
 /** A partition number, or the calls that are waiting for a channel to be created. */
 type Destination = number | HeldCalls;
 
@@ -33,12 +39,15 @@ type Destination = number | HeldCalls;
  * is current.
  */
 export class Dispatcher {
+  /** Apply it in each attempt of a call that ends leases, because a loss may become known between two attempts. */
+  readonly withoutLost: Holdings['withoutLost'];
   readonly #access: CatalogAccess;
   readonly #routes: Routes;
   readonly #patience: Patience;
   readonly #creating = { queue: new Map<ChannelName, HeldCalls>(), log: new Map<ChannelName, HeldCalls>() };
 
-  constructor(parts: Patience & { readonly access: CatalogAccess; readonly routes: Routes }) {
+  constructor(parts: DispatcherParts) {
+    this.withoutLost = parts.withoutLost;
     this.#access = parts.access;
     this.#routes = parts.routes;
     this.#patience = parts;

@@ -149,21 +149,47 @@ describe('a lease that a new leader grants with the token of a lost one', () => 
     expect(await broker.settle({ tokens: await receiving, settlement: NACK })).toEqual({ refused: [] });
   });
 
-  it.each<[string, (broker: World['broker'], tokens: readonly Delivery[]) => Promise<unknown>]>([
+  const endings: [string, (broker: World['broker'], tokens: readonly Delivery[]) => Promise<unknown>][] = [
     ['an acknowledgement', (broker, tokens) => broker.settle({ tokens, settlement: ACK })],
     ['a requeue', (broker, tokens) => broker.settle({ tokens, settlement: NACK })],
     ['a rejection', (broker, tokens) => broker.settle({ tokens, settlement: { kind: 'reject' } })],
-    ['a commit', (broker, [token]) => broker.commit({ settlements: [{ token: token!, settlement: ACK }] })],
-  ])('stays with its holder when %s of the lost one arrives from another node', async (what, settle) => {
-    const { broker, successor, lost, reconnect } = await loseLease();
-    const tokens = await successor.broker.receive(request);
-    const late = settle(broker, lost);
-    reconnect();
-    // A refused requeue is no error, because the message has been requeued.
-    expect(await late.catch((error: unknown) => (error as BrokerError).kind)).toEqual(
-      what === 'a requeue' ? { refused: [0] } : 'lease-lost',
+    ['a commit', (broker, [token]) => broker.commit({ settlements: [{ token: token!, outcome: 'ack' }] })],
+    ['a send with the ack', (broker, acks) => broker.send([message('a')], { acks, needsValidAcks: true })],
+  ];
+
+  describe.each(['its first link', 'a later link', 'a link that breaks'])('on %s', (link) => {
+    it.each(endings)(
+      'stays with its holder when %s of the lost one arrives from another node',
+      async (what, end) => {
+        const { broker, gateway, successor, lost, reconnect } = await loseLease();
+        const tokens = await successor.broker.receive(request);
+        if (link === 'a later link') {
+          reconnect();
+          await gateway.node.broker.holdings.confirm(1);
+          gateway.bus.cut();
+        } else if (link === 'a link that breaks') {
+          // The answer to the claim arrives, but the call that follows the claim has no effect.
+          const own = successor.node.own.get(1)!;
+          const breakLink = (): Promise<never> => {
+            for (const spy of spies) spy.mockRestore();
+            void vi
+              .waitUntil(() => !gateway.node.broker.holdings.holdsAny(1), PATIENTLY)
+              .then(() => gateway.bus.cut());
+            return new Promise(() => undefined);
+          };
+          const spies = (['settle', 'commit', 'send'] as const).map((name) =>
+            vi.spyOn(own, name).mockImplementation(breakLink),
+          );
+        }
+        const late = end(broker, lost);
+        reconnect();
+        // A refused requeue is no error, because the message has been requeued.
+        expect(await late.catch((error: unknown) => (error as BrokerError).kind)).toEqual(
+          what === 'a requeue' ? { refused: [0] } : 'lease-lost',
+        );
+        expect(await successor.broker.settle({ tokens, settlement: ACK })).toEqual({ refused: [] });
+      },
     );
-    expect(await successor.broker.settle({ tokens, settlement: ACK })).toEqual({ refused: [] });
   });
 
   it("stays with its holder when another node's claim repeats a settlement of the lost one", async () => {
@@ -172,6 +198,23 @@ describe('a lease that a new leader grants with the token of a lost one', () => 
     reconnect();
     await gateway.node.broker.holdings.confirm(1);
     expect(await successor.broker.settle({ tokens, settlement: ACK })).toEqual({ refused: [] });
+  });
+
+  it("can be settled by a consumer on the controller's leader, whose node has lost it", async () => {
+    const { successor, own } = await start({ controllerPrefixes: ['local'] });
+    const { broker } = successor;
+    const local = 'local' as typeof channel;
+    await broker.change([{ do: 'create-queue', channel: local }]);
+    await broker.send([message('a', local)]);
+    const lost = { channel: local, sequence: 1, attempt: 1 };
+    // The controller of this cluster cannot crash, so another partition's leader reports the loss.
+    vi.spyOn(own, 'reclaim').mockResolvedValueOnce({ isLate: true, ended: [lost] });
+    await successor.node.broker.holdings.confirm(1);
+    const tokens = await new Promise<readonly Delivery[]>((onDeliveries) =>
+      broker.consume({ ...request, channel: local, credit: 1, onDeliveries, onCancel: vi.fn() }),
+    );
+    expect(tokens).toMatchObject([lost]);
+    expect(await broker.settle({ tokens, settlement: ACK })).toEqual({ refused: [] });
   });
 
   it('can be requeued by a background worker', async () => {

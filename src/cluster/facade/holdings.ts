@@ -8,7 +8,7 @@ import type { EarlyEntry, ReclaimedLease } from '../../core/reclaim-types.js';
 import { asUnknown, type Claim, type ClaimAnswer, type Partition } from '../partitions/partition.js';
 import type { TrackedLocks } from '../partitions/tracked-locks.js';
 import { REPEATABLE, type Routes } from './route.js';
-import { LostLeases, type LostLeasesParts } from './lost-leases.js';
+import { LostLeases, type Ending, type LostLeasesParts } from './lost-leases.js';
 import type { Coordinator } from '../contract.js';
 
 /** How long a node waits before it asks a leader to confirm that its settlements are stored, or attaches again after a broken link. */
@@ -112,11 +112,9 @@ export class Holdings {
   }
 
   /** After a crash, another node can get the token of a lease that this one has lost. No delivery has attempt 0, so it is refused. */
-  withoutLost(request: SettleRequest): SettleRequest {
-    const isLost = (token: LeaseToken): boolean =>
-      this.#lost.has(token) && !this.#holds(token) && !this.#lost.isReissued(token, 0);
-    if (request.settlement.kind !== 'nack' || !request.tokens.some(isLost)) return request;
-    return { ...request, tokens: request.tokens.map((one) => (isLost(one) ? { ...one, attempt: 0 } : one)) };
+  withoutLost<T extends LeaseToken>(tokens: readonly T[], how: Ending): readonly T[] {
+    const isLost = (token: T): boolean => this.#lost.forbids(token, how) && !this.#holds(token);
+    return tokens.some(isLost) ? tokens.map((one) => (isLost(one) ? { ...one, attempt: 0 } : one)) : tokens;
   }
 
   /**
@@ -330,13 +328,13 @@ export class Holdings {
     const undone = isLate || wasAway ? settled.flatMap(({ tokens }) => tokens) : [];
     if (isLate) {
       this.#forgetEnded(ended, since);
-      this.#lost.add(partition, [...ended, ...undone], since);
+      this.#lost.add(partition, { held: ended, settled: undone }, since);
     } else if (wasAway || (ended.length > 0 && this.#parts.numbersCalls())) {
       for (const token of ended) if (this.#holds(token)) this.#lost.suspect(token);
       await Promise.allSettled(this.#ending);
       const lost = ended.filter((token) => this.#lost.endSuspicion(token));
       this.#forgetEnded(lost, since);
-      this.#lost.add(partition, [...lost, ...undone], since);
+      this.#lost.add(partition, { held: lost, settled: undone }, since);
     }
   }
 

@@ -2,13 +2,19 @@ import { LinkedMap } from '../../base/linked-map.js';
 import type { Log } from '../../base/log.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
-import type { LeaseToken } from '../../core/queue-types.js';
+import type { LeaseToken, Settlement } from '../../core/queue-types.js';
 import type { Catalog } from '../catalog/catalog.js';
 
 /** The most lost leases whose settlements are answered with an error. The oldest are forgotten first. */
 const LOST_LEASES_MAX = 100_000;
 const REASON =
   "This node was out of contact with the queue's leader for too long, so its unacknowledged messages were requeued";
+
+/** How a call would end a lease. */
+export type Ending = Settlement['kind'] | 'commit';
+
+/** The lost leases that this node's clients still held, and those whose settlements may have been undone. */
+type Lost = Readonly<Record<'held' | 'settled', readonly LeaseToken[]>>;
 
 export interface LostLeasesParts {
   readonly catalog: Catalog;
@@ -23,7 +29,7 @@ export interface LostLeasesParts {
 /** Tells the operator and the clients about the messages that a leader has requeued although this node held them. */
 export class LostLeases {
   readonly #parts: LostLeasesParts;
-  readonly #keys = new LinkedMap<string, true>();
+  readonly #keys = new LinkedMap<string, keyof Lost>();
   readonly #suspected = new Set<string>();
   /** The tokens that this node has received again, each with the value of `reissues` at that time. */
   readonly #reissued = new LinkedMap<string, number>();
@@ -60,10 +66,11 @@ export class LostLeases {
   }
 
   /** `since` is the value of `reissues` at the claim whose answer names these leases. */
-  add(partition: number, tokens: readonly LeaseToken[], since: number): void {
+  add(partition: number, lost: Lost, since: number): void {
+    const tokens = [...lost.held, ...lost.settled];
     if (tokens.length === 0) return;
-    for (const token of tokens) {
-      this.#keys.set(this.#keyOf(token), true);
+    for (const [i, token] of tokens.entries()) {
+      this.#keys.set(this.#keyOf(token), i < lost.held.length ? 'held' : 'settled');
       if (!this.isReissued(token, since)) this.#reissued.delete(this.#keyOf(token));
     }
     this.#keys.trim(LOST_LEASES_MAX);
@@ -81,7 +88,16 @@ export class LostLeases {
   }
 
   has(token: LeaseToken): boolean {
-    return this.#keys.size > 0 && this.#keys.get(this.#keyOf(token)) === true;
+    return this.#keys.size > 0 && this.#keys.get(this.#keyOf(token)) !== undefined;
+  }
+
+  /**
+   * Whether the token may name another node's lease by now. A settled lease may have had a deadline, and then its token's next holder can
+   * settle through any node. So only its requeue is forbidden.
+   */
+  forbids(token: LeaseToken, how: Ending): boolean {
+    if (!this.has(token) || this.isReissued(token, 0)) return false;
+    return how === 'nack' || this.#keys.get(this.#keyOf(token)) === 'held';
   }
 
   #keyOf({ channel, sequence, attempt }: LeaseToken): string {

@@ -303,7 +303,8 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     const options = readSendOptions(r, this.#names);
     readProvenance(r, options.append === undefined ? messages : [...messages, ...options.append]);
     const transfer = readTransfer(r);
-    return this.#store(() => this.partition.send(messages, { ...options, transfer, call }));
+    const acks = options.acks && { acks: options.acks.map((token) => this.#ownToken(token)) };
+    return this.#store(() => this.partition.send(messages, { ...options, ...acks, transfer, call }));
   }
 
   #receive(id: number, r: ByteReader): void {
