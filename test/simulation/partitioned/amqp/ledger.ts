@@ -123,9 +123,17 @@ export class Ledger {
   }
 
   /** Without numbered calls, a node repeats the publishes whose outcome a failure has hidden. It pauses before that. */
-  mayBeStoredTwice({ sentAt, answeredAt = this.#world.time.now }: Message): boolean {
-    const { isPlanned, startsFinalized } = this.#world;
-    return !isPlanned && !startsFinalized && answeredAt - sentAt >= CLUSTER_LIMITS.retryMs * 0.9;
+  mayBeStoredTwice(message: Message): boolean {
+    return !this.#world.startsFinalized && this.#mayBeRepeated(message);
+  }
+
+  #mayBeRepeated({ sentAt, answeredAt = this.#world.time.now }: Message): boolean {
+    return !this.#world.isPlanned && answeredAt - sentAt >= CLUSTER_LIMITS.retryMs * 0.9;
+  }
+
+  /** An early delivery leaves no trace if its leader and its consumer's node both fail. The repeated publish is then routed as a new one. */
+  #mayBeForgotten({ message, reader }: Holding): boolean {
+    return !reader.channel.connection.isSafe && this.#mayBeRepeated(message);
   }
 
   readersOf(model: QueueModel): Reader[] {
@@ -151,9 +159,11 @@ export class Ledger {
 
   /** Checks the messages that were delivered before their publisher learned that they were returned. */
   checkReturned(): void {
-    for (const message of this.#messages.values())
-      if (message.outcome === 'returned' && message.latest.size > 0 && !this.mayBeStoredTwice(message))
+    for (const message of this.#messages.values()) {
+      if (message.outcome !== 'returned' || this.mayBeStoredTwice(message)) continue;
+      if (![...message.latest.values()].every((one) => this.#mayBeForgotten(one)))
         this.#world.violate('routing', `${message.id} was returned and delivered`);
+    }
   }
 
   /** Only one acknowledgement of a message can count. Even a node that was in trouble must have closed the channel of any other by now. */
@@ -237,13 +247,19 @@ export class Ledger {
     );
   }
 
-  #checkRoute({ message, reader: { model } }: Holding): void {
+  #checkRoute(holding: Holding): void {
+    const { message } = holding;
+    const { model } = holding.reader;
     const route = message.routes.find((one) => one.includes(model));
     const other = route?.find(
       (one) => one !== model && one !== model.source && one.source !== model && message.latest.has(one),
     );
     if (route === undefined) this.#world.violate('routing', `${message.id} has reached ${model.name}`);
-    else if (other !== undefined && !this.mayBeStoredTwice(message))
+    else if (
+      other !== undefined &&
+      !this.mayBeStoredTwice(message) &&
+      ![message.latest.get(other)!, holding].some((one) => this.#mayBeForgotten(one))
+    )
       this.#world.violate('routing', `${message.id} has reached both ${other.name} and ${model.name}`);
   }
 
