@@ -75,6 +75,7 @@ export const PING_SERVICE = 'bus.ping';
 
 /** Node-to-node calls. `service` is a name registered with `serve` on the peer. */
 export interface Bus {
+  /** Requests to one service of one node arrive in order, if at all. */
   request(member: Member, service: string, body: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
   open(member: Member, service: string): Promise<BusStream>;
   serve(service: string, handlers: BusHandlers): () => void;

@@ -1,5 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { ManualClock } from '../base/clock.js';
 import { silentLog } from '../base/log.js';
+import { PROBE_MS } from '../base/unless-lost.js';
+import { passTime } from '../../test/support/harness/finish.js';
 import { LocalBus } from '../../test/support/cluster/local-bus.js';
 import { LocalCoordinator } from '../../test/support/cluster/local-coordinator.js';
 import type { Bus, BusHandlers, Coordinator, Member } from './contract.js';
@@ -12,12 +15,16 @@ class Switchboard {
   members: readonly Member[] = [];
   batches = 0;
   isDown = false;
+  /** Requests are lost without an error. */
+  isSilent = false;
+  readonly clock = new ManualClock();
 
   join(id: string): { bus: Bus; coordinator: Coordinator } {
     const self = { id };
     const bus: Bus = {
       request: async (member, service, body) => {
         this.batches++;
+        if (this.isSilent) return new Promise(() => undefined);
         await new Promise(setImmediate);
         if (this.isDown) throw new Error('down');
         const served = this.#served.get(`${member.id} ${service}`);
@@ -50,7 +57,7 @@ class Switchboard {
 
 /** Peers that record every event that they receive. */
 function attached(board: Switchboard, id: string): { peers: BusLivePeers; heard: string[] } {
-  const peers = new BusLivePeers({ ...board.join(id), log: silentLog });
+  const peers = new BusLivePeers({ ...board.join(id), clusterClock: board.clock, log: silentLog });
   const heard: string[] = [];
   peers.attach({
     joined: (member) => heard.push(`+${member}`),
@@ -95,9 +102,30 @@ describe('live traffic over the bus', () => {
     expect(board.watchers.size).toBe(0);
   });
 
+  it('goes on as soon as a silent member answers again', async () => {
+    const board = new Switchboard();
+    const a = attached(board, 'a');
+    const b = attached(board, 'b');
+    board.see('a', 'b');
+    board.isSilent = true;
+    const lost = a.peers.send('b', Buffer.from('lost')).catch((error: unknown) => error);
+    await passTime(board.clock, 5 * PROBE_MS, PROBE_MS);
+    const next = a.peers.send('b', Buffer.from('next'));
+    board.isSilent = false;
+    await passTime(board.clock, PROBE_MS, PROBE_MS);
+    await next;
+    expect(await lost).toMatchObject({ kind: 'unavailable' });
+    expect(b.heard).toEqual(['+a', 'a:next']);
+  });
+
   it('goes to the broker that attached last, when an earlier one failed to open its journal', async () => {
     const coordinator = new LocalCoordinator({ id: 'me' });
-    const peers = new BusLivePeers({ coordinator, bus: new LocalBus(), log: silentLog });
+    const peers = new BusLivePeers({
+      coordinator,
+      bus: new LocalBus(),
+      clusterClock: new ManualClock(),
+      log: silentLog,
+    });
     const handlers = { joined: () => undefined, left: () => undefined, message: () => undefined };
     peers.attach(handlers);
     await Promise.resolve();
@@ -107,7 +135,12 @@ describe('live traffic over the bus', () => {
 
   it('sends nothing on a single node', async () => {
     const coordinator = new LocalCoordinator({ id: 'me' });
-    const peers = new BusLivePeers({ coordinator, bus: new LocalBus(), log: silentLog });
+    const peers = new BusLivePeers({
+      coordinator,
+      bus: new LocalBus(),
+      clusterClock: new ManualClock(),
+      log: silentLog,
+    });
     const heard: string[] = [];
     peers.attach({ joined: (id) => heard.push(id), left: () => undefined, message: () => undefined });
     await Promise.resolve();

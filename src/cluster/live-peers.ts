@@ -1,5 +1,7 @@
 import { ByteReader, ByteWriter } from '../base/bytes.js';
+import type { Clock } from '../base/clock.js';
 import type { Log } from '../base/log.js';
+import { unlessLost } from '../base/unless-lost.js';
 import { BrokerError } from '../core/errors.js';
 import type { LivePeerHandlers, LivePeers } from '../core/ports/live-peers.js';
 import type { Bus, Coordinator, Member } from './contract.js';
@@ -21,16 +23,25 @@ interface Waiting {
   readonly lost: (error: unknown) => void;
 }
 
+interface Parts {
+  readonly coordinator: Coordinator;
+  readonly bus: Bus;
+  readonly clusterClock: Clock;
+  readonly log: Log;
+}
+
 /** Sends live messages over the bus, one batch at a time per member, to keep order and combine small ones. */
 export class BusLivePeers implements LivePeers {
   readonly #coordinator: Coordinator;
   readonly #bus: Bus;
+  readonly #clock: Clock;
   readonly #log: Log;
   readonly #queues = new Map<string, SendQueue>();
   #unwatch: (() => void) | undefined;
   #unserve: (() => void) | undefined;
 
-  constructor(parts: { readonly coordinator: Coordinator; readonly bus: Bus; readonly log: Log }) {
+  constructor(parts: Parts) {
+    this.#clock = parts.clusterClock;
     this.#coordinator = parts.coordinator;
     this.#bus = parts.bus;
     this.#log = parts.log;
@@ -85,7 +96,7 @@ export class BusLivePeers implements LivePeers {
     for (const [id, member] of present) {
       if (this.#queues.has(id)) continue;
       this.#log.debug('Started exchanging live messages with a node', { member: id });
-      this.#queues.set(id, new SendQueue(this.#bus, member));
+      this.#queues.set(id, new SendQueue(this.#bus, this.#clock, member));
       handlers.joined(id);
     }
   }
@@ -94,12 +105,14 @@ export class BusLivePeers implements LivePeers {
 /** The send queue for one member. */
 class SendQueue {
   readonly #bus: Bus;
+  readonly #clock: Clock;
   readonly #member: Member;
   #waiting: Waiting[] = [];
   #waitingBytes = 0;
   #isSending = false;
 
-  constructor(bus: Bus, member: Member) {
+  constructor(bus: Bus, clock: Clock, member: Member) {
+    this.#clock = clock;
     this.#bus = bus;
     this.#member = member;
   }
@@ -129,13 +142,19 @@ class SendQueue {
   async #sendAll(): Promise<void> {
     for (let batch = this.#take(); batch.length > 0; batch = this.#take()) {
       try {
-        await this.#bus.request(this.#member, SERVICE, pack(batch), LIVE_PEER_LIMITS.timeoutMs);
+        const answer = await unlessLost(this.#clock, this.#request(batch), () => this.#request([]));
+        if (answer === undefined)
+          throw new BrokerError('unavailable', `Node ${this.#member.id} has not confirmed the live messages`);
         for (const { arrived } of batch) arrived();
       } catch (error) {
         for (const { lost } of batch) lost(error);
       }
     }
     this.#isSending = false;
+  }
+
+  #request(batch: readonly Waiting[]): Promise<Uint8Array> {
+    return this.#bus.request(this.#member, SERVICE, pack(batch), LIVE_PEER_LIMITS.timeoutMs);
   }
 
   #take(): readonly Waiting[] {

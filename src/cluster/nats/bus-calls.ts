@@ -23,6 +23,8 @@ export class BusCalls {
   readonly #handlersOf: HandlersOf;
   readonly #clock: Clock;
   readonly #calls = new NumberMap<Call>();
+  /** By node and service: the last of the requests that are still being published. Never rejects. */
+  readonly #sending = new Map<string, Promise<void>>();
   readonly #incoming: Assemblies;
 
   constructor(sender: FrameSender, handlersOf: HandlersOf, clock: Clock) {
@@ -60,9 +62,26 @@ export class BusCalls {
         resolve(reply);
       };
       this.#calls.set(call, { reply: new Assembly(), done, failed, timer });
-      const head = { kind: FrameKind.request, call, caller: this.#sender.self, service };
-      this.#sender.send(member.id, head, body).catch((error: unknown) => failed(BrokerError.from(error)));
+      this.#sendInOrder(member.id, service, call, body);
     });
+  }
+
+  /** A request of several frames may pause between them, so the later ones for its node and service wait for it. */
+  #sendInOrder(to: string, service: string, call: number, body: Uint8Array): void {
+    const head = { kind: FrameKind.request, call, caller: this.#sender.self, service };
+    const send = async (): Promise<void> => {
+      try {
+        if (this.#calls.get(call) !== undefined) await this.#sender.send(to, head, body);
+      } catch (error) {
+        this.fail(call, BrokerError.from(error));
+      }
+    };
+    const key = `${to} ${service}`;
+    const earlier = this.#sending.get(key);
+    const sent = earlier?.then(send) ?? send();
+    if (earlier === undefined && this.#sender.fitsInOneFrame(body)) return;
+    this.#sending.set(key, sent);
+    void sent.then(() => this.#sending.get(key) === sent && this.#sending.delete(key));
   }
 
   /** Fails the pending request with this id, if there is one. */

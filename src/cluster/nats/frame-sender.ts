@@ -28,6 +28,10 @@ export class FrameSender {
     this.#frameBytes = Math.min(BUS_LIMITS.frameBytesMax, subjects.payloadBytesMax - HEAD_BYTES);
   }
 
+  fitsInOneFrame(body: Uint8Array): boolean {
+    return body.byteLength <= this.#frameBytes;
+  }
+
   subjectOf(id: string): string {
     return `${this.#prefix}.bus.${id}`;
   }

@@ -1,4 +1,5 @@
 import { LinkedMap } from '../../../base/linked-map.js';
+import { unlessLost } from '../../../base/unless-lost.js';
 import type { DeliveredContent, ReplyConsumer } from '../topology/direct-replies.js';
 import { DirectReplies, isReplyName, REPLY_QUEUE } from '../topology/direct-replies.js';
 import { AMQP_LIMITS } from '../config.js';
@@ -81,7 +82,11 @@ export class RemoteReplies extends DirectReplies {
   }
 
   async #call(node: string, replies: readonly Reply[]): Promise<void> {
-    const absent = await this.#nodes.ask(node, 'replies', replies).catch(() => undefined);
+    const ask = (some: readonly Reply[]): Promise<readonly string[] | undefined> =>
+      this.#nodes.ask(node, 'replies', some);
+    const absent = await unlessLost(this.#nodes.peers.clock, ask(replies), () => ask([])).catch(
+      () => undefined,
+    );
     if (absent === undefined)
       for (const reply of replies)
         this.#drop(reply, 'inactive-subscriber', 'is on a node that does not answer');

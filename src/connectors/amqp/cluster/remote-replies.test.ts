@@ -1,0 +1,31 @@
+import { expect, it, vi } from 'vitest';
+import { passTime } from '../../../../test/support/harness/finish.js';
+import { ManualClock } from '../../../base/clock.js';
+import { PROBE_MS } from '../../../base/unless-lost.js';
+import { REPLY_QUEUE } from '../topology/direct-replies.js';
+import type { Reply } from './calls.js';
+import { RemoteReplies } from './remote-replies.js';
+
+it('sends the waiting replies as soon as a silent node answers again', async () => {
+  const clock = new ManualClock();
+  const node = { isSilent: true, bodies: [] as string[] };
+  const ask = async (_node: string, _name: string, replies: readonly Reply[]): Promise<unknown> => {
+    if (node.isSilent) return new Promise(() => undefined);
+    for (const { parts = [] } of replies) node.bodies.push(Buffer.from(parts[2]!, 'base64').toString());
+    return [];
+  };
+  const nodes = { self: 'server', listed: ['server', 'client'], peers: { clock }, ask };
+  const drop = vi.fn();
+  const requester = new RemoteReplies(nodes as never, { events: { drop } } as never).find(
+    { name: '/' } as never,
+    `${REPLY_QUEUE}.secret.client`,
+  )!;
+  const empty = new Uint8Array(0);
+  for (const text of ['lost', 'a', 'b'])
+    requester.deliver({ route: empty, properties: empty, body: Buffer.from(text) });
+  await passTime(clock, 5 * PROBE_MS, PROBE_MS);
+  node.isSilent = false;
+  await passTime(clock, PROBE_MS, PROBE_MS);
+  expect(node.bodies).toEqual(['a', 'b']);
+  expect(drop).toHaveBeenCalledOnce();
+});
