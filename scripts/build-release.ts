@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 /** The commit of the current release. Change it when a new release is made. */
 export const RELEASE = 'a2c565794b19f9272a3b398e74ddece0a4556dbd';
-/** 0.6.0, which has neither share groups nor stored ACLs, and whose clusters must be finalized after their upgrade. */
+/** 0.6.0, the last release beside which a node does not run, and whose clusters have format 13. */
 export const RELEASE_BEFORE_SHARE_GROUPS = '5f5888db42fc3fc28680aaab81afb3bf8e0fd191';
 /** 0.4.0, whose clusters need a migration, and whose `polymq secure` kept no key of its authority. */
 export const RELEASE_BEFORE_FINALIZE = '28700c20a351a65fc195a4366fab18abdc702f3e';

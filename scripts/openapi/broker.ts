@@ -74,7 +74,7 @@ export const BROKER: Topic = {
       id: 'finalizeCluster',
       summary: "Finalize a cluster's upgrade",
       description:
-        'Afterwards, earlier releases refuse the cluster. It can be repeated. It answers 412 while an older node is a member, and 404 on a single node.',
+        'It changes nothing, because this release serves only finalized clusters. A node of 0.7.0 raises the format, and answers 412 while an older node is a member. A single node answers 404.',
       access: 'administrator',
       responses: { 200: ['Nothing is left to finalize.', 'Finalized'] },
       errors: [404, 412],

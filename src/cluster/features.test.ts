@@ -7,7 +7,13 @@ import { SystemClock } from '../base/clock.js';
 import { silentLog } from '../base/log.js';
 import { openBroker } from '../core/broker.js';
 import type { Journal } from '../core/ports/journal.js';
-import { featuresInUse, STORE_FEATURES, useStoreFeature } from '../core/ports/store-features.js';
+import {
+  featuresInUse,
+  NUMBERED_CALLS,
+  STORE_FEATURE_KIND,
+  STORE_FEATURES,
+  useStoreFeature,
+} from '../core/ports/store-features.js';
 import { exportState, importState } from '../core/recovery/portable.js';
 import { openDiskJournal } from '../journal/disk/index.js';
 import { MemoryJournal } from '../journal/memory/index.js';
@@ -130,7 +136,19 @@ describe('a feature that needs new records, in a cluster', () => {
     for (const node of nodes) expect(featuresInUse(node.broker.registry)).toContain(FEATURE);
   });
 
-  it.each([FEATURE, 'lease.witness'])(
+  it('lets no node serve under a leader whose upgrade is not finalized, until it is', async () => {
+    const cluster = newCluster();
+    const { broker } = await cluster.join();
+    await broker.change([{ do: 'remove', kind: STORE_FEATURE_KIND, key: NUMBERED_CALLS }]);
+    const joining = cluster.join('gateway');
+    await vi.waitUntil(() => cluster.nodes[1]?.broker.registry.count(STORE_FEATURE_KIND));
+    await cluster.arrived();
+    expect(cluster.nodes[1]?.node.access.isCurrent).toBe(false);
+    await broker.change([useStoreFeature(NUMBERED_CALLS)]);
+    await joining;
+  });
+
+  it.each([FEATURE, NUMBERED_CALLS])(
     'keeps the catalog from a node without %s that joins later, until it is upgraded',
     async (lacked) => {
       const cluster = newCluster();

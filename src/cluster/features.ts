@@ -1,12 +1,12 @@
 // During a rolling upgrade, some nodes lack what newer nodes use. Every node announces its features, so that a caller can choose an
 // encoding that the other node knows, or name the node to upgrade. See docs/adr/0049.
 import { BrokerError } from '../core/errors.js';
-import { STORE_FEATURES } from '../core/ports/store-features.js';
+import { NUMBERED_CALLS, STORE_FEATURES } from '../core/ports/store-features.js';
 import type { Coordinator, Member, MemberAbout } from './contract.js';
 
 /**
- * The calls and services that a node announces. Add each new one here, and never rename one. 0.6.0 has all but `outbox.routing`, and
- * checks them, so they stay in the list although this version takes them for granted.
+ * The calls and services that a node announces. Add each new one here, and never rename one. 0.7.0 checks `lease.witness` and
+ * `outbox.routing`, so they stay in the list although this version takes them for granted.
  */
 const NODE_FEATURES = [
   // Calls to a partition (`Ask` in remote/protocol.ts).
@@ -18,6 +18,7 @@ const NODE_FEATURES = [
   // Services between nodes.
   'catalog.resume',
   'clock',
+  'site.unwanted',
   // It writes to a member's witness before it ends that member's term.
   'lease.witness',
   // Services of the admin API (`Peers`).
@@ -31,9 +32,7 @@ const NODE_FEATURES = [
   'ops.trace-search',
   'ops.watch',
   // Services at a routing target (`Placement`).
-  'admin.migration',
   'admin.resources',
-  'admin.typed-publish',
   'aws-admin-publish',
   'outbox.search',
   // It routes a dead letter again whose target was deleted on its way.
@@ -64,9 +63,14 @@ export function isOnAllNodes(coordinator: Coordinator, feature: string): boolean
   return membersWithout(coordinator, feature).every(({ about }) => about === undefined);
 }
 
-/** Whether the member runs a release before 0.6.0, beside which this version does not run. */
+/** Whether the member runs a release before 0.7.0, beside which this version does not run. */
 export function isUnsupported(member: Member): boolean {
-  return member.about !== undefined && !announces(member, 'lease.witness');
+  return member.about !== undefined && !announces(member, NUMBERED_CALLS);
+}
+
+/** Whether the member runs an earlier release than this one. */
+export function isOlder(member: Member): boolean {
+  return !announces(member, 'site.unwanted' satisfies NodeFeature);
 }
 
 /** Throws `precondition`, with the name of each node to upgrade, unless all other nodes announce these features. */

@@ -16,7 +16,6 @@ import { Catalog, knownBy } from './catalog/catalog.js';
 import { CatalogAccess } from './catalog/catalog-access.js';
 import { completeFormat, type RecordedFormat } from './catalog/controller-format.js';
 import { HeldNames } from './catalog/held-names.js';
-import { isOnAllNodes } from './features.js';
 import type { Bus, Coordinator, MemberAbout } from './contract.js';
 import { closedOrCutOff } from './cut-off.js';
 import { ClusterBroker, type OwnPartitions } from './facade/cluster-broker.js';
@@ -34,7 +33,6 @@ import { Links } from './remote/links.js';
 import { servePartitions } from './remote/partition-server.js';
 import { Reclaims } from './facade/reclaims.js';
 import { leaderWaitMs } from './held-calls.js';
-import { NUMBERED_CALLS, STORE_FEATURE_KIND } from '../core/ports/store-features.js';
 import { HolderChecks } from './holder-checks.js';
 
 /** How often, in one node lease, a node checks the assignment of partitions and its catalog lease. */
@@ -126,11 +124,9 @@ export class ClusterNode {
     this.#memory = parts.memory ?? new MemoryAccount(parts.clock);
     const { coordinator, leaseMs, log } = parts;
     this.#waitMs = parts.waitMs ?? leaderWaitMs(leaseMs);
-    const numbersCalls = (): boolean =>
-      access.catalog.registry.get(STORE_FEATURE_KIND, NUMBERED_CALLS) !== undefined;
     const isStopping = (): boolean => this.broker.isStopping;
     const timing = { clock: parts.clusterClock, waitMs: this.#waitMs };
-    const shared = { ...parts, ...timing, isStopping, numbersCalls, holders: new HolderChecks(parts.bus) };
+    const shared = { ...parts, ...timing, isStopping, holders: new HolderChecks(parts.bus) };
     const links = new Links(shared);
     this.#links = links;
     const { own } = this;
@@ -290,7 +286,7 @@ export class ClusterNode {
     const follows = replicas
       .filter(({ leadership }) => leadership === undefined)
       .map(({ partition, lag, isCaughtUp }) => ({ partition, lag, keepsUp: isCaughtUp }));
-    return { ...aboutOf({ takes, owns, follows, keepsLeaders: true }), ...this.access.about() };
+    return { ...aboutOf({ takes, owns, follows }), ...this.access.about() };
   }
 
   /** See `Balancer.leave`. */
@@ -404,7 +400,6 @@ export class ClusterNode {
       hasLostData: (this.#parts.generationOf?.(partition) ?? 0) > 0,
       ...knownBy(access.catalog),
       isBeingDeleted: (name) => this.#heldNames.ended(name) !== undefined,
-      routesAgain: () => isOnAllNodes(this.#parts.coordinator, 'outbox.routing'),
       isStale: () => !access.isCurrent,
       hasNode: (id) =>
         id === this.#parts.coordinator.self.id ||

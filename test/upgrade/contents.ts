@@ -78,7 +78,7 @@ export interface ReleasedStore {
   readonly hasUsers?: true;
   readonly isolatesUsers?: true;
   readonly rabbitmqVersion?: '4.3';
-  /** The store format of its fixture `jetstream`, if that is later than 0.6.0's. */
+  /** The store format of its fixture `jetstream`, if that is later than 14, to which a start migrates it. */
   readonly clusterFormat?: number;
   /**
    * The clients filled a finalized cluster with spread AMQP queues, whose node was then killed. It has only the fixture `jetstream`,
@@ -99,7 +99,7 @@ export const STORES: readonly ReleasedStore[] = [
   { name: '5f5888db', samples: everyProtocol, hasBackup: true },
   { name: '5f5888db/secured', samples: formatsUpTo12, hasBackup: true, hasUsers: true, isolatesUsers: true },
   { name: '5f5888db/cluster', samples: spreadOverPartitions, isCluster: true },
-  { name: 'a2c56579', samples: everyProtocol, hasBackup: true, clusterFormat: 14 },
+  { name: 'a2c56579', samples: everyProtocol, hasBackup: true },
   {
     name: 'a2c56579/secured',
     samples: () => [...formatsUpTo12(), new StoredAccessSample()],

@@ -10,7 +10,7 @@ import type { ClusterPartition, ClusterSource } from '../../ops/cluster-status.j
 import { readiness, type Phase } from '../../ops/health.js';
 import { sums } from '../../ops/overview.js';
 import type { ApiSources } from '../serving/api-port.js';
-import { finalize, pendingUpgradeOf } from './finalize.js';
+import { finalize } from './finalize.js';
 import type { Membership } from './membership.js';
 import { nodesWithoutWork } from '../../cluster/health/nodes-without-work.js';
 
@@ -99,9 +99,8 @@ function clusterSource(node: ClusterNode, membership: Membership): ClusterSource
   const status = membership.statusSource(() => ({
     partitions: partitionsOf(node, membership),
     withoutWork: nodesWithoutWork(coordinator.members(), node.partitionCount),
-    ...pendingUpgradeOf(node, coordinator),
   }));
-  return Object.assign(status, { finalize: () => finalize(node, coordinator) });
+  return Object.assign(status, { finalize: () => finalize(node) });
 }
 
 const SUMMED_STATS = [

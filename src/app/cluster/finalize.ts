@@ -1,44 +1,15 @@
 import type { Log } from '../../base/log.js';
-import type { Coordinator } from '../../cluster/contract.js';
-import { membersWithout, upgradeAdvice } from '../../cluster/features.js';
 import { KEY_SPACE, keySpaceOf } from '../../cluster/keyed/keys.js';
 import type { ClusterNode } from '../../cluster/node.js';
-import { BrokerError } from '../../core/errors.js';
-import {
-  featuresInUse,
-  NUMBERED_CALLS,
-  STORE_FEATURE_KIND,
-  useStoreFeature,
-} from '../../core/ports/store-features.js';
+import { isFinalized, STORE_FEATURE_KIND } from '../../core/ports/store-features.js';
 import type { RegistryView } from '../../core/registry/types.js';
-import type { ClusterStatus, FinalizeOutcome } from '../../ops/cluster-status.js';
+import type { FinalizeOutcome } from '../../ops/cluster-status.js';
 import type { Inventory } from './inventory/inventory.js';
 
-/** A node without a current catalog cannot know whether the cluster is finalized, and says nothing. */
-export function pendingUpgradeOf(
-  { access, broker }: ClusterNode,
-  coordinator: Coordinator,
-): Pick<ClusterStatus, 'pendingUpgrade'> {
-  if (isFinalized(broker.registry) || !access.isCurrent) return {};
-  const olderNodes = membersWithout(coordinator, NUMBERED_CALLS).map(({ id }) => id);
-  return { pendingUpgrade: { command: 'polymq cluster finalize', olderNodes } };
-}
-
-/** Resolves when the feature is stored, and every node that serves has it. */
-export async function finalize(
-  { access, broker }: ClusterNode,
-  coordinator: Coordinator,
-): Promise<FinalizeOutcome> {
+/** This release has no format of its own to finalize, and a node has a current catalog only in a finalized cluster. */
+export async function finalize({ access }: ClusterNode): Promise<FinalizeOutcome> {
   await access.current();
-  if (isFinalized(broker.registry)) return 'already-finalized';
-  const older = membersWithout(coordinator, NUMBERED_CALLS);
-  if (older.length > 0)
-    throw new BrokerError(
-      'precondition',
-      `Cannot finalize the upgrade yet. ${older.map(upgradeAdvice).join('. ')}`,
-    );
-  await broker.change([useStoreFeature(NUMBERED_CALLS)]);
-  return 'finalized';
+  return 'already-finalized';
 }
 
 /** Copies the catalog's format to the inventory, which outlives a loss of the controller. */
@@ -52,8 +23,4 @@ export function rememberFormat(inventory: Inventory, registry: RegistryView, log
   };
   registry.watch(KEY_SPACE.kind, remember);
   registry.watch(STORE_FEATURE_KIND, remember);
-}
-
-function isFinalized(registry: RegistryView): boolean {
-  return featuresInUse(registry).includes(NUMBERED_CALLS);
 }

@@ -1,9 +1,8 @@
 // A node runs only beside the previous release, and only once that release's upgrade was finalized. See docs/adr/0087.
 import type { Clock } from '../../base/clock.js';
-import { announces, describeNode, isUnsupported } from '../../cluster/features.js';
+import { describeNode, isOlder, isUnsupported } from '../../cluster/features.js';
 import { pause } from '../../cluster/held-calls.js';
 import { BrokerError } from '../../core/errors.js';
-import { NUMBERED_CALLS } from '../../core/ports/store-features.js';
 import type { Config } from '../settings.js';
 import type { Records, StoredMember } from './inventory/records.js';
 
@@ -25,18 +24,18 @@ export async function refuseOlderNodes(records: Records, { nats }: Config, clock
 }
 
 async function incompatibleMembers(records: Records, partitions: number): Promise<readonly StoredMember[]> {
-  const older = (await records.members()).filter((member) => !announces(member, NUMBERED_CALLS));
+  const older = (await records.members()).filter(isOlder);
   if (older.length === 0) return [];
   const cluster = await records.cluster.read();
-  const needsMigration = partitions > 1 && cluster?.keySpace === undefined && cluster?.isNew !== true;
+  const needsMigration = partitions > 1 && cluster?.numbersCalls !== true && cluster?.isNew !== true;
   return needsMigration ? older : older.filter(isUnsupported);
 }
 
 function explain(running: readonly StoredMember[], partitions: number | undefined): string {
   const unsupported = running.filter(isUnsupported).map(describeNode).join(', ');
   if (unsupported !== '')
-    return `it has nodes of a release before 0.6.0 (${unsupported}). Upgrade every node to 0.6.0 and run \`polymq cluster finalize\` first`;
+    return `it has nodes of a release before 0.7.0 (${unsupported}). Upgrade every node to 0.7.0 and run \`polymq cluster finalize\` first`;
   return partitions === 1
     ? 'its nodes run with one partition. Set NATS_PARTITIONS=1'
-    : 'its earlier upgrade was not finalized. Run `polymq cluster finalize` on a node of 0.6.0 first';
+    : 'its earlier upgrade was not finalized. Run `polymq cluster finalize` on a node of 0.7.0 first';
 }

@@ -3,8 +3,8 @@ import type { Log } from '../../base/log.js';
 import { runInTurns } from '../../base/slices.js';
 import { nextTurn } from '../../base/turn.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
+import { isFinalized } from '../../core/ports/store-features.js';
 import type { Bus, BusStream, Coordinator, Member } from '../contract.js';
-import { keySpaceOf } from '../keyed/keys.js';
 import { leadershipNameOf } from '../partitions/leadership-name.js';
 import type { Catalog, Replacement } from './catalog.js';
 import { flatten } from './differences.js';
@@ -128,10 +128,10 @@ export class CatalogFollower {
       this.#askLater();
       const replace = await this.#readFirstBatch(stream);
       if (this.#connection !== connection || replace?.() !== true) return false;
-      // A node of 0.6.0 has started after this one, and has won the election on data that needs the migration.
-      if (keySpaceOf(catalog.registry) === 1)
+      // A node of an earlier release has started after this one, and has won the election on data that needs the migration.
+      if (!isFinalized(catalog.registry))
         log.error(
-          'This node cannot serve until the earlier upgrade is finalized. Stop the nodes that run 0.6.0',
+          'This node cannot serve until the earlier upgrade is finalized. Run `polymq cluster finalize` on a node of 0.7.0, or stop the nodes of earlier releases',
         );
       this.#applied(connection);
       for (let chunk = await stream.read(); chunk !== undefined; chunk = await stream.read()) {
@@ -203,7 +203,7 @@ export class CatalogFollower {
   }
 
   #claim(connection: Connection): void {
-    if (keySpaceOf(this.#parts.catalog.registry) === 1) return;
+    if (!isFinalized(this.#parts.catalog.registry)) return;
     const claim = this.termScoped.claim();
     if (claim === undefined) return;
     connection.hasClaimed = true;

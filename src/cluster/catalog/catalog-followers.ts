@@ -58,7 +58,7 @@ export class CatalogFollowers {
     this.holders.close();
   }
 
-  /** A node that lacks a feature of the store, or is older than 0.6.0, gets no catalog, so it serves no clients and takes no partitions. */
+  /** A node that lacks a feature of the store, or is older than 0.7.0, gets no catalog, so it serves no clients and takes no partitions. */
   #admits({ id }: Member): boolean {
     const { catalog, coordinator, log } = this.#parts;
     const member = coordinator.members().find((one) => one.id === id) ?? { id };
@@ -68,7 +68,7 @@ export class CatalogFollowers {
     if (member.about !== undefined && !this.#refused.has(id)) {
       if (this.#refused.size >= REFUSED_LOGGED_MAX) this.#refused.clear();
       this.#refused.add(id);
-      const need = missing.length > 0 ? `uses ${missing.join(', ')}` : 'needs at least 0.6.0';
+      const need = missing.length > 0 ? `uses ${missing.join(', ')}` : 'needs at least 0.7.0';
       log.warn(`Refused a node because the cluster ${need}. ${upgradeAdvice(member)}`);
     }
     return false;

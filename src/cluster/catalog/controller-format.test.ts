@@ -6,7 +6,7 @@ import { silentLog } from '../../base/log.js';
 import { openBroker } from '../../core/broker.js';
 import { channelName } from '../../core/channel-name.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { featuresInUse, INDEPENDENT_PARTITIONS } from '../../core/ports/store-features.js';
+import { featuresInUse, INDEPENDENT_PARTITIONS, NUMBERED_CALLS } from '../../core/ports/store-features.js';
 
 const channel = channelName('dead-letters');
 
@@ -29,5 +29,5 @@ it('a node that migrates serves nothing, but knows the queues for the dead lette
   });
   const { broker } = await cluster.join();
   expect(meanwhile).toEqual({ isCurrent: false, knowsQueue: true });
-  expect(featuresInUse(broker.registry)).toEqual([INDEPENDENT_PARTITIONS]);
+  expect(featuresInUse(broker.registry)).toEqual([INDEPENDENT_PARTITIONS, NUMBERED_CALLS]);
 });

@@ -10,8 +10,6 @@ import {
   useStoreFeature,
 } from '../../core/ports/store-features.js';
 import type { Change } from '../../core/registry/types.js';
-import type { Coordinator } from '../contract.js';
-import { isOnAllNodes } from '../features.js';
 import { pause } from '../held-calls.js';
 import { KEY_SPACE, keySpaceOf } from '../keyed/keys.js';
 import type { CatalogAccess } from './catalog-access.js';
@@ -34,7 +32,6 @@ export interface RecordedFormat {
 
 interface FormatParts {
   readonly format: RecordedFormat;
-  readonly coordinator: Coordinator;
   readonly partitions: number;
   /** Whether a new cluster gets `SPREADS_BY_DEFAULT`. */
   readonly plansForGrowth: boolean;
@@ -55,9 +52,9 @@ export async function completeFormat(
     if (keySpaceOf(access.catalog.registry) === 1) access.matchJournal(broker);
     const isNew = isEmpty(broker) && (await parts.format.isNew());
     await writeFeatures(parts, broker, isNew);
-    if (!isNew && parts.format.keySpace === undefined)
+    if (!isNew && parts.format.numbersCalls !== true)
       parts.log.warn(
-        'Migrated the cluster to store format 13. Polymq 0.4.0 and earlier can no longer open it',
+        'Migrated the cluster to store format 14. Polymq 0.6.0 and earlier can no longer open it',
       );
     await access.prepareToLead(broker);
   } catch (error) {
@@ -67,7 +64,7 @@ export async function completeFormat(
 }
 
 function dueChanges(
-  { format, coordinator, partitions, plansForGrowth }: FormatParts,
+  { format, partitions, plansForGrowth }: FormatParts,
   { registry }: OpenBroker,
   isNew: boolean,
 ): readonly Change[] {
@@ -78,8 +75,7 @@ function dueChanges(
     changes.push({ do: 'put', ...KEY_SPACE, value: format.keySpace ?? partitions });
     if (isNew && plansForGrowth) changes.push({ do: 'put', ...SPREADS_BY_DEFAULT, value: true });
   }
-  const numbersCalls = format.numbersCalls === true || (isNew && isOnAllNodes(coordinator, NUMBERED_CALLS));
-  if (numbersCalls && !used.includes(NUMBERED_CALLS)) changes.push(useStoreFeature(NUMBERED_CALLS));
+  if (!used.includes(NUMBERED_CALLS)) changes.push(useStoreFeature(NUMBERED_CALLS));
   return changes;
 }
 

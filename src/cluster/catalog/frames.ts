@@ -29,7 +29,6 @@ export const Frame = {
   termScoped: 9,
 } as const;
 
-/** 0.6.0 takes a positive answer for a lease of that many ms. */
 export const Answer = { unsure: 0, caughtUp: -1 } as const;
 
 export function frame(kind: (typeof Frame)[keyof typeof Frame], json = ''): Uint8Array {

@@ -67,7 +67,6 @@ export interface ClusterBrokerParts {
   readonly extensions: Extensions;
   readonly live: LiveTraffic;
   readonly coordinator: Coordinator;
-  readonly numbersCalls: () => boolean;
   readonly waitMs: number;
   readonly log: Log;
   readonly clock: Clock;

@@ -1,4 +1,4 @@
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import {
   ACK,
   channel,
@@ -7,13 +7,9 @@ import {
   start,
   texts,
 } from '../../../test/support/cluster/gateway-client.js';
-import { ByteReader, ByteWriter } from '../../base/bytes.js';
 import { BrokerError } from '../../core/errors.js';
 import { EARLY_ENTRY_BYTES_MAX } from '../../core/queue/enqueue/early-entries.js';
 import type { Delivery, DispatchMode, Settlement } from '../../core/queue-types.js';
-import { Attachment } from '../remote/attachment.js';
-import { Ask } from '../remote/protocol.js';
-import { readValue } from '../remote/values.js';
 
 const EARLY = { early: true };
 const LEASE: DispatchMode = { kind: 'lease', leaseMs: 0 };
@@ -160,38 +156,6 @@ describe('a message for a waiting consumer on another node', () => {
     expect(got).toEqual([]);
     world.crash();
     await sent;
-  });
-
-  it('waits for its commit until the cluster is finalized, because its send has no number', async () => {
-    const { leader, cluster, own, faults } = await start({ isFinalized: false });
-    const onDeliveries = vi.fn();
-    own.consume({ channel, dispatchMode: LEASE, credit: 9, early: true, onDeliveries, onCancel: vi.fn() });
-    await cluster.arrived();
-    onDeliveries.mockClear();
-    faults.holdCommits = true;
-    const sent = leader.broker.send([message('a')], EARLY);
-    await cluster.arrived();
-    expect(onDeliveries).not.toHaveBeenCalled();
-    faults.holdCommits = false;
-    await Promise.all([leader.broker.send([message('b')]), sent]);
-  });
-
-  it('is not asked for under the name `early`, which a leader with 0.6.0 would act on', async () => {
-    const { broker, cluster } = await start();
-    const tell = vi.spyOn(Attachment.prototype, 'tell');
-    onTestFinished(() => tell.mockRestore());
-    broker.consume({
-      channel,
-      dispatchMode: LEASE,
-      credit: 0,
-      early: true,
-      onDeliveries: vi.fn(),
-      onCancel: vi.fn(),
-    });
-    await cluster.arrived();
-    const w = new ByteWriter();
-    tell.mock.calls.find(([kind]) => kind === Ask.consume)?.[2]?.(w);
-    expect(readValue(new ByteReader(w.buffer))).not.toHaveProperty('early');
   });
 
   it.each([

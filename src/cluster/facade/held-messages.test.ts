@@ -86,24 +86,21 @@ describe.each([
   });
 });
 
-it.each([true, false])(
-  'tells a node that a former leader has given it up; finalized: %s',
-  async (isFinalized) => {
-    const { broker, gateway, successor, clock, get, crash, own } = await start({ isFinalized });
-    const tokens = await get();
-    gateway.bus.isIsolated = true;
-    gateway.bus.cut();
-    Object.assign(gateway.coordinator.leaseTerm, { term: 2 });
-    await passTime(clock, WAIT_MS * 1.5, 100);
-    await own.broker.flush();
-    crash();
-    await vi.waitUntil(() => successor.node.own.get(1), PATIENTLY);
-    gateway.bus.isIsolated = false;
-    // The message is delivered again while another call, which might have ended the lease, has no answer.
-    void gateway.node.broker.holdings.ending(get(), () => []);
-    await expect(broker.settle({ tokens, settlement: ACK })).rejects.toMatchObject({ kind: 'lease-lost' });
-  },
-);
+it('tells a node that a former leader has given it up', async () => {
+  const { broker, gateway, successor, clock, get, crash, own } = await start();
+  const tokens = await get();
+  gateway.bus.isIsolated = true;
+  gateway.bus.cut();
+  Object.assign(gateway.coordinator.leaseTerm, { term: 2 });
+  await passTime(clock, WAIT_MS * 1.5, 100);
+  await own.broker.flush();
+  crash();
+  await vi.waitUntil(() => successor.node.own.get(1), PATIENTLY);
+  gateway.bus.isIsolated = false;
+  // The message is delivered again while another call, which might have ended the lease, has no answer.
+  void gateway.node.broker.holdings.ending(get(), () => []);
+  await expect(broker.settle({ tokens, settlement: ACK })).rejects.toMatchObject({ kind: 'lease-lost' });
+});
 
 describe('a lease that a new leader grants with the token of a lost one', () => {
   const NACK = { kind: 'nack', cause: 'failed', to: 'head' } as const;

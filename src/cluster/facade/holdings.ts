@@ -20,7 +20,6 @@ export interface HoldingsParts extends LostLeasesParts {
   readonly locks: TrackedLocks;
   readonly leads: (partition: number) => boolean;
   /** See `RouteParts`. */
-  readonly numbersCalls: () => boolean;
   readonly clock: Clock;
 }
 
@@ -329,7 +328,7 @@ export class Holdings {
     if (isLate) {
       this.#forgetEnded(ended, since);
       this.#lost.add(partition, { held: ended, settled: undone }, since);
-    } else if (wasAway || (ended.length > 0 && this.#parts.numbersCalls())) {
+    } else if (wasAway || ended.length > 0) {
       for (const token of ended) if (this.#holds(token)) this.#lost.suspect(token);
       await Promise.allSettled(this.#ending);
       const lost = ended.filter((token) => this.#lost.endSuspicion(token));

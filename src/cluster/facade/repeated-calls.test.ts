@@ -159,13 +159,6 @@ it('does not confirm a repeated send that a full queue of another partition has 
   expect(await interrupted(send, crash)).toMatchObject([{ ok: true }, { ok: false }]);
 });
 
-it('says that an outcome is unknown until the upgrade is finalized, and stores no number', async () => {
-  const { broker, interrupted, crash, own, ready } = await start({ isFinalized: false });
-  await expect(interrupted(() => broker.send([message('a')]), crash)).rejects.toMatchObject(OUTCOME_UNKNOWN);
-  expect(await ready()).toEqual(['old', 'a']);
-  expect(own.broker.calls).toHaveProperty('isEmpty', true);
-});
-
 it('tells a call that may have had its effect from one that had none, when no leader comes', async () => {
   const { broker, interrupted, leader, cluster, clock } = await start();
   const codeOf = () =>

@@ -23,7 +23,6 @@ function setUp() {
     clock,
     waitMs: 1000,
     monotonicMs: () => clock.now(),
-    numbersCalls: () => true,
     log: silentLog,
   });
   return { former, next, now, clock, routes };

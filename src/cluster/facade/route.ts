@@ -28,8 +28,6 @@ export interface RouteParts extends Patience {
   readonly coordinator: Coordinator;
   readonly links: Links;
   readonly translators: Translators;
-  /** Whether the cluster has the store feature `NUMBERED_CALLS`. */
-  readonly numbersCalls: () => boolean;
   readonly monotonicMs: () => number;
   readonly log: Log;
 }
@@ -132,8 +130,7 @@ class Route {
 
   run<T>(call: Call<T>, options: CallOptions): Promise<T> {
     if (this.#connection === undefined) this.#connectLocally();
-    const isNumbered = options.isNumbered === true && this.#parts.numbersCalls();
-    const number = isNumbered ? this.#numbers.begin() : undefined;
+    const number = options.isNumbered === true ? this.#numbers.begin() : undefined;
     const pending: PendingCall<T> = { call, options, rank: ++this.#calls, number };
     const answer = this.#attempt(pending);
     if (number === undefined) return answer;

@@ -23,7 +23,7 @@ export interface ChannelStats {
 /** How long a leader keeps the places of a node's consumers after that node's claim. */
 export const CONSUMER_RETURN_MS = 2_500;
 
-/** What a node's clients hold in one partition. Nodes of other versions read these fields, and 0.6.0 has only the required ones. */
+/** What a node's clients hold in one partition. Nodes of other versions read these fields. */
 export interface Claim {
   readonly node: string;
   /** Leases without a deadline. */
@@ -83,7 +83,7 @@ type Operations =
 export interface Partition extends Pick<Broker, Operations> {
   /** A consumer that is cancelled with `NotHere` still says whether it was active. */
   consume(request: PlacedConsumeRequest): Consumer;
-  /** A node's first call claims all that it holds. 0.6.0 gives no answer. */
+  /** A node's first call claims all that it holds. Later ones get no answer. */
   reclaim(claim: Claim, holder?: LeaseHolder): Promise<ClaimAnswer | undefined>;
   /** Applies these settlements, and resolves when all deliveries and settlements so far are stored. */
   confirm(settled: readonly SettleRequest[]): Promise<void>;

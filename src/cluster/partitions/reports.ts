@@ -39,8 +39,6 @@ export interface Report {
   readonly takes: number;
   readonly owns: readonly LeaderReport[];
   readonly follows: readonly FollowerReport[];
-  /** Always true. Without it, 0.6.0 would not plan from the present leaders. */
-  readonly keepsLeaders?: boolean;
 }
 
 export function controllerReportOf({ id, about = {} }: Member): ControllerReport {

@@ -98,8 +98,7 @@ export class Attachment implements SessionListener, Reading {
 
   readDeliveries(r: ByteReader): RemoteDelivery[] {
     const deliveries = readDeliveries(r, this);
-    // 0.6.0 does not number its batches.
-    if (!r.done) this.received = r.varint();
+    this.received = r.varint();
     return deliveries;
   }
 

@@ -124,7 +124,7 @@ describe("the link's codecs decode what they encoded", () => {
     expect(w.length).toBeLessThan(1500);
   });
 
-  it('send options, with `early` only for a numbered call, which 0.6.0 never gets', () => {
+  it('send options, with `early` only for a numbered call', () => {
     const yes = fc.constant(true);
     const all = {
       createMissing: yes,

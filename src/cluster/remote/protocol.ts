@@ -39,7 +39,7 @@ export const Ask = {
   receiveParked: 23,
   groupLocks: 24,
   reclaim: 25,
-  /** With the store feature `NUMBERED_CALLS`: a `CallNumber`, followed by the kind and the payload of a call. */
+  /** A `CallNumber`, followed by the kind and the payload of a call. */
   numbered: 26,
 } as const;
 

@@ -56,7 +56,7 @@ const QUOTAS_EACH = 64;
 const QUOTAS_PASS = 128;
 /** All eight bits are taken. This combination, which no options have, goes in front of the flags. */
 const VALID_ACKS_PREFIX = QUOTAS_EACH | QUOTAS_PASS;
-/** Another such combination, which goes first. Only a numbered call has it, so it never reaches 0.6.0. */
+/** Another such combination, which goes first. Only a numbered call has it. */
 const EARLY_PREFIX = VALID_ACKS_PREFIX | 1;
 
 export function writeSendOptions(w: ByteWriter, names: NamesOut, options: SendOptions): void {

@@ -27,7 +27,7 @@ export interface RemoteConsumeRequest extends Receiver {
   readonly selectorSource?: string | undefined;
   readonly isAckedOnArrival?: boolean | undefined;
   readonly place?: ConsumerPlace | undefined;
-  /** `ConsumeRequest.early`. Under that name, 0.6.0 would dispatch early without sending the entry. */
+  /** `ConsumeRequest.early`, under the name that 0.7.0 reads. */
   readonly keepsEntries?: boolean | undefined;
 }
 

@@ -323,7 +323,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   /** A link is ordered and loses nothing. So if it is whole and its node answers, the node has got what was sent on it. */
   readonly #causeOfExpiry: LeaseHolder['causeOfExpiry'] = () => {
     if (this.#state !== 'serving') return 'interrupted';
-    // A node of 0.6.0 makes no claim, so its id is not known.
+    // The node's id is not known before its first claim.
     return this.#node === undefined ? 'expired' : this.#parts.holders.causeOfExpiry(this.#node);
   };
 

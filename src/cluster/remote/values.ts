@@ -1,11 +1,5 @@
 import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import {
-  BrokerError,
-  isOutage,
-  TooLarge,
-  type BrokerErrorOptions,
-  type ErrorKind,
-} from '../../core/errors.js';
+import { BrokerError, TooLarge, type BrokerErrorOptions, type ErrorKind } from '../../core/errors.js';
 import { asUnknown, isInDoubt, NotHere } from '../partitions/partition.js';
 
 /**
@@ -114,8 +108,8 @@ export function writeErrorText(w: ByteWriter, error: BrokerError): void {
 }
 
 interface SentCode extends BrokerErrorOptions {
-  /** In place of the code `outcome-unknown`, because 0.6.0 takes only an outage without a code for a failover. It does not send this. */
-  readonly isInDoubt?: boolean;
+  /** In place of the code `outcome-unknown`. Always sent, because 0.7.0 otherwise takes an outage without a code for a failover. */
+  readonly isInDoubt: boolean;
 }
 
 /** Codes are the last part of a frame. */
@@ -140,7 +134,7 @@ export function readError(r: ByteReader, { kind, text } = readErrorText(r)): Bro
   if (kind === '') return new NotHere(text);
   if (kind === 'limit' && text.endsWith(TOO_LARGE_END)) return new TooLarge(text.slice(0, -1), code);
   const error = new BrokerError(kind, text, code);
-  return (code.isInDoubt ?? (isOutage(error) && code.errorCode === undefined)) ? asUnknown(error) : error;
+  return code.isInDoubt ? asUnknown(error) : error;
 }
 
 /** The size of the name table for one direction of a session. A full table is cleared. */

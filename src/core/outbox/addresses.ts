@@ -61,10 +61,6 @@ export class Addresses implements OutboxPort {
     return this.#peerPartitions.isBeingDeleted?.(this.#peerPartitions.resolve(name)) === true;
   }
 
-  routesAgain(): boolean {
-    return this.#peerPartitions.routesAgain?.() !== false;
-  }
-
   isStale(): boolean {
     return this.#peerPartitions.isStale?.() === true;
   }

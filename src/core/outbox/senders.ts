@@ -23,12 +23,10 @@ export class Senders {
     return () => void this.#waiting.delete(number);
   }
 
-  /** Adds the state of its sender to a message's envelope, without parsing that. 0.6.0 reports a deleted queue only with `knowsDeleted`. */
+  /** Adds the state of its sender to a message's envelope, without parsing that. */
   envelopeOf(number: number, envelope: string): string {
     const state = this.#refused.has(number) ? 'refused' : this.#waiting.get(number)?.state;
-    return state === undefined
-      ? envelope
-      : `${envelope.slice(0, -1)},"sender":"${state}","knowsDeleted":true}`;
+    return state === undefined ? envelope : `${envelope.slice(0, -1)},"sender":"${state}"}`;
   }
 
   /** Refuses the waiting senders that the target's error names. Returns false for any other error. */

@@ -24,8 +24,6 @@ export interface PeerPartitions {
   logAt(name: ChannelName): Place | undefined;
   /** Whether the channel with this real name is under a deletion hold. See `DeletionHolds`. */
   isBeingDeleted?(name: ChannelName): boolean;
-  /** Whether every node routes a dead letter again whose target was deleted. */
-  routesAgain?(): boolean;
   /** Whether this view may lack a confirmed change, such as a deletion or its hold. */
   isStale?(): boolean;
   /** Whether a node is still a member of the cluster. */

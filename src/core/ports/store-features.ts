@@ -102,6 +102,11 @@ export function featuresInUse(registry: UsedFeatures): readonly string[] {
   return registry.list(STORE_FEATURE_KIND).map(({ key }) => key);
 }
 
+/** Whether a cluster with several partitions has the format in which this version serves it. See docs/adr/0087. */
+export function isFinalized(registry: UsedFeatures): boolean {
+  return featuresInUse(registry).includes(NUMBERED_CALLS);
+}
+
 /** Throws `precondition` unless the store has begun to use the feature. */
 export function requireFeatureInUse(registry: UsedFeatures, feature: string): void {
   if (featuresInUse(registry).includes(feature)) return;

@@ -20,8 +20,6 @@ type Request = ResourceRequest | PublishCall | MigrationCall;
 type Call = [Caller, Request];
 
 const SERVICE = 'admin.resources';
-/** 0.6.0 calls the same service by these names too. */
-const ALIASES = ['admin.typed-publish', 'admin.migration'];
 const READS: ReadonlySet<Request['do']> = new Set(['kinds', 'list', 'get', 'history', 'topology']);
 /** How long a read waits for the controller to have a leader. That leader may take longer to answer. */
 const READ_WAIT_MS = 3_000;
@@ -51,23 +49,19 @@ const ANSWER_CODEC: Codec<unknown> = {
 export class ResourceService {
   readonly #parts: ResourceServiceParts;
   readonly #call: LeaderCall<Call, unknown>;
-  readonly #aliases: readonly LeaderCall<Call, unknown>[];
 
   constructor(parts: ResourceServiceParts) {
     this.#parts = parts;
-    const serve = (name: string): LeaderCall<Call, unknown> =>
-      new LeaderCall(parts.placement, {
-        name,
-        request: CALL_CODEC,
-        answer: ANSWER_CODEC,
-        run: ([caller, request]) => this.#runHere({ ...WITHOUT_ORIGIN, ...caller }, request),
-      });
-    this.#call = serve(SERVICE);
-    this.#aliases = ALIASES.map(serve);
+    this.#call = new LeaderCall(parts.placement, {
+      name: SERVICE,
+      request: CALL_CODEC,
+      answer: ANSWER_CODEC,
+      run: ([caller, request]) => this.#runHere({ ...WITHOUT_ORIGIN, ...caller }, request),
+    });
   }
 
   stop(): void {
-    for (const call of [this.#call, ...this.#aliases]) call.stop();
+    this.#call.stop();
   }
 
   async run(caller: Caller, request: Request): Promise<unknown> {

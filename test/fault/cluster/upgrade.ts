@@ -1,11 +1,8 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../../rig/deployments/cluster.js';
 import { serveCommand, type BrokerNode } from '../../rig/deployments/deployment.js';
 import { LOG_DISTURBANCES } from '../../rig/deployments/disturbances.js';
-import { until } from '../../rig/patience.js';
 import { polymq } from '../ledgers/copies.js';
 import { playRounds, type Round } from './rounds.js';
 import { routed, startKafkaLedger, startPushes } from './upgrade-loads.js';
@@ -15,8 +12,8 @@ const DOWN_MS = 1_000;
 
 /**
  * Upgrades a cluster one node at a time, under load, from the release whose main file is `release` to this checkout.
- * Then it goes back to the release. With several partitions, it upgrades again, finalizes, and kills a node. 0.6.0 must then refuse the store,
- * whereas a later release takes the killed node's place. `isShort` goes on to the finalization as soon as each version has led the other.
+ * Then it goes back to the release. With several partitions, it upgrades again, finalizes, kills a node, and starts the release in its place.
+ * `isShort` goes on to the finalization as soon as each version has led the other.
  * Throws if a confirmed message or offset is lost.
  */
 export function upgrade(
@@ -29,8 +26,6 @@ export function upgrade(
   const cluster = new Cluster({ partitions, program: [release], environment });
   const old = new Set(cluster.nodes);
   if (partitions > 1) cluster.disturbances.watch(cluster.nodes);
-  const needsFinalizing = versionOf(release).startsWith('0.6.');
-  cluster.disturbances.repeatsSends = needsFinalizing;
 
   const round = (name: string, stop: () => Promise<void>): Round => ({
     name,
@@ -68,13 +63,7 @@ export function upgrade(
       const leader = await cluster.leader();
       await replace(old.has(leader) ? leader : [...old][0]!);
     }),
-    round('upgrade the last node', async () => {
-      const last = [...old][0]!;
-      const upgraded = cluster.nodes.find((node) => node !== last)!;
-      if (partitions > 1 && needsFinalizing)
-        assert.match(await finalize(cluster, upgraded), /runs an older version of Polymq/);
-      await replace(last);
-    }),
+    round('upgrade the last node', () => replace([...old][0]!)),
     round('go back to the release', async () => {
       await goBack(await cluster.follower());
       await cluster.start();
@@ -89,14 +78,13 @@ export function upgrade(
         node.start();
         await cluster.until(`${node.name} to be ready`, () => node.get('/ready'));
       }
-      assert.match(await finalize(cluster, await cluster.follower()), /(is|was already) finalized/);
+      assert.match(await finalize(cluster, await cluster.follower()), /was already finalized/);
     }),
     round('kill the leader and start the release in its place', async () => {
       const node = await cluster.leader();
       await node.end();
       await cluster.leader();
-      if (needsFinalizing) await expectRefusal(node, release);
-      await (needsFinalizing ? replace(node) : goBack(node));
+      await goBack(node);
     }),
   ];
   const mixedRounds = isShort ? rounds.slice(0, 2) : rounds;
@@ -111,11 +99,6 @@ export function upgrade(
   );
 }
 
-function versionOf(main: string): string {
-  return (JSON.parse(readFileSync(join(main, '../../../package.json'), 'utf8')) as { version: string })
-    .version;
-}
-
 /** Returns what the command prints. As an operator would, it runs it again while the outcome is unknown. */
 function finalize(cluster: Cluster, node: BrokerNode): Promise<string> {
   return cluster.until('an answer to cluster finalize', async () => {
@@ -123,16 +106,4 @@ function finalize(cluster: Cluster, node: BrokerNode): Promise<string> {
     const text = await polymq(args).then(({ stdout }) => stdout, String);
     return /Run this command again|No response|has not joined/.test(text) ? undefined : text;
   });
-}
-
-async function expectRefusal(node: BrokerNode, release: string): Promise<void> {
-  node.command = serveCommand([release]);
-  node.start();
-  await until('the release to refuse the store', () =>
-    node.output.some((line) => /(format|version) 14/.test(line)),
-  );
-  assert.equal(await node.get('/ready'), undefined);
-  await node.end();
-  // It exits by itself if it has acquired the controller.
-  node.crashed = undefined;
 }

@@ -10,8 +10,6 @@ const CONTROLLER = 0;
 
 /** When the nodes last logged a new leader or a lost link. They do so before they serve or repeat a call. */
 export class Disturbances {
-  /** Set it before the workload is created, for a cluster with nodes of 0.6.0. Their calls have no numbers. */
-  repeatsSends = false;
   readonly givenUpAt = new Map<Program, number>();
   readonly #newLeaderAt = new Map<number, number>();
   #lostLinkAt = -Infinity;

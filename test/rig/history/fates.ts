@@ -9,11 +9,11 @@ export function isOwed({ outcome, transaction, isAcking }: Fate): boolean {
 export function takeTurn(
   order: Order,
   number: number,
-  { group, outcome, lease, wasDelivered, isStoredOnce }: Fate,
+  { group, outcome, lease, wasDelivered }: Fate,
   isDisturbed: boolean,
 ): ['before' | 'after', number][] {
-  // A second copy has no flag, and a leader that crashes may forget a delivery.
-  const mayBeRepeat = (wasDelivered ?? !isStoredOnce) && isDisturbed;
+  // A leader that crashes may forget a delivery.
+  const mayBeRepeat = wasDelivered === true && isDisturbed;
   if (outcome === 'abandoned' || (mayBeRepeat && number <= group.lastDelivered)) return [];
   const mayGoBack = order === 'strict' && lease !== undefined;
   const wrong: ['before' | 'after', number][] = [];

@@ -10,8 +10,7 @@ function play(script: string, order: Order = 'none'): History {
   let now = 0;
   let disturbance = -Infinity;
   const disturbedAt = script.includes('disturb') ? () => disturbance : undefined;
-  const repeatsSends = script.includes('upgrade');
-  const history = new History('q', { order, bodyBytes: 40, now: () => now, disturbedAt, repeatsSends });
+  const history = new History('q', { order, bodyBytes: 40, now: () => now, disturbedAt });
   const transaction = new Transaction();
   const steps: Record<string, (number: number, word?: string) => unknown> = {
     store: (count, key) => Array.from({ length: count }, () => history.confirm(history.send(key))),
@@ -34,7 +33,6 @@ function play(script: string, order: Order = 'none'): History {
     keep: (number) => history.kept(number),
     count: (count) => history.counted(count),
     wait: (ms) => (now += ms - 1),
-    upgrade: () => undefined,
     disturb: () => (disturbance = now),
     reconnect: () => history.reconnected(),
     restart: () => history.restarted(),
@@ -80,9 +78,9 @@ describe('the history', () => {
     ['repeated', 'store 1, hold 0, reconnect, hold 0, hold 0'],
     ['lost', 'store 1, disturb, empty'],
     ['repeated', 'disturb, store 1, consume 0, redeliver 0'],
-    ['repeated', 'upgrade, disturb, send 1, consume 0, deliver 0'],
+    ['repeated', 'disturb, send 1, consume 0, deliver 0'],
     ['repeated', 'store 1, consume 0, disturb, redeliver 0'],
-    ['repeated', 'upgrade, send 1, consume 0, confirm 0, disturb, deliver 0'],
+    ['repeated', 'send 1, consume 0, confirm 0, disturb, deliver 0'],
     ['repeated', 'send 1, consume 0, disturb, confirm 0, deliver 0'],
     ['repeated', 'send 1, disturb, confirm 0, hold 0, removed 0, hold 0'],
     ['reordered', 'store 2, disturb, deliver 1, deliver 0', 'connection'],
@@ -109,11 +107,6 @@ describe('the history', () => {
     ['an unanswered acknowledgement to fail', 'store 1, lease 0, acking 0, store 1, restart, lease 0'],
     ['an unanswered acknowledgement to succeed', 'store 1, lease 0, acking 0, restart, empty'],
     ['a disturbance to requeue a delivery', 'store 1, deliver 0, disturb, removed 0, redeliver 0'],
-    [
-      'a disturbance to repeat a send during an upgrade',
-      'upgrade, send 2, consume 0, consume 1, disturb, confirm 0, deliver 0',
-      'connection',
-    ],
     ['a released message to come again', 'store 1, hold 0, release 0, hold 0'],
     ['a count to include what is in doubt, or not', 'store 2, send 1, acking 0, count 1, count 3'],
     ['keys to overtake each other', 'store 1 a, store 1 b, deliver 1, deliver 0', 'strict'],

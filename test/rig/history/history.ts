@@ -26,7 +26,6 @@ export class History {
   readonly #bodyBytes: number;
   readonly #now: () => number;
   readonly #disturbedAt: HistoryOptions['disturbedAt'];
-  readonly #repeatsSends: boolean;
   readonly #fates = new Map<number, Fate>();
   readonly #groups = new Map<string, Group>();
   /** The number of confirmed messages that nothing may have removed. */
@@ -40,7 +39,6 @@ export class History {
     this.#bodyBytes = options.bodyBytes ?? 0;
     this.#now = options.now ?? (() => performance.now());
     this.#disturbedAt = options.disturbedAt;
-    this.#repeatsSends = options.repeatsSends ?? false;
     this.pauses = { sends: new Pause(this.#now), receives: new Pause(this.#now) };
   }
 
@@ -54,7 +52,6 @@ export class History {
       transaction,
       outcome: 'unknown',
       isAcking: false,
-      isStoredOnce: !this.#repeatsSends,
     };
     this.#groups.set(key, group);
     this.#fates.set(number, fate);
@@ -90,8 +87,6 @@ export class History {
     // AMQP may confirm a message without storing it, once a consumer has acknowledged it.
     if (!fate.isAcking) this.durableUntil = Math.max(this.durableUntil, fate.sentAt);
     this.identify(number, id);
-    fate.isStoredOnce ||= !this.#isDisturbed(fate);
-    if (fate.isRemoved) this.removed(number);
   }
 
   /** The broker has given the message an id or offset, which must never change. */
@@ -139,8 +134,7 @@ export class History {
   arrived(number: number, arrival: Omit<Arrival, 'body'> = {}): void {
     const fate = this.#fates.get(number);
     if (!this.#wasSent(number)) this.#report('unexpected', `nobody sent ${this.nameOf(number)}`);
-    else if (fate === undefined || (fate.isRemoved && !this.#isDisturbed(fate)))
-      this.#accuse('repeated', number, 'was gone for good, and came back');
+    else if (fate === undefined) this.#accuse('repeated', number, 'was gone for good, and came back');
     else if (fate.outcome === 'aborted') this.#accuse('unexpected', number, 'was aborted, and came');
     else {
       this.identify(number, arrival.id);
@@ -197,8 +191,7 @@ export class History {
     this.acking(number);
     const fate = this.#fates.get(number);
     if (fate === undefined || this.#isDisturbed(fate)) return;
-    if (this.#disturbedAt === undefined || fate.isStoredOnce) this.#fates.delete(number);
-    else fate.isRemoved = true;
+    this.#fates.delete(number);
   }
 
   /** The consumer has a new connection. Leases without a time limit have ended with the old one. */

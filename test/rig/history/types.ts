@@ -15,8 +15,6 @@ export interface HistoryOptions {
   readonly source?: string;
   /** When the broker last had a reason to forget a delivery or an acknowledgement. */
   readonly disturbedAt?: (() => number) | undefined;
-  /** A send during a disturbance may also be stored twice. */
-  readonly repeatsSends?: boolean;
   /** Default: `performance.now`. */
   readonly now?: () => number;
 }
@@ -44,10 +42,6 @@ export interface Fate {
   outcome: 'unknown' | 'confirmed' | 'abandoned' | 'aborted';
   id?: Arrival['id'];
   wasDelivered?: true;
-  /** The broker repeats no send, or there was no disturbance between this one and its confirmation. */
-  isStoredOnce: boolean;
-  /** It was removed before any disturbance, so only a repetition of its send can bring it back. */
-  isRemoved?: true;
   /** Whether an acknowledgement was sent. The message may then be gone, or may return. */
   isAcking: boolean;
   /** Its last delivery since the broker's restart, and when the broker had read the acknowledgement within the lease. */

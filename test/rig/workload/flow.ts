@@ -43,8 +43,7 @@ export class Flow {
     const { order, outlivesLeaders } = protocol.guarantees;
     const channel = protocol.channelOf(this.name);
     const disturbedAt = outlivesLeaders && (() => shared.seals.disturbedAt(channel));
-    const { repeatsSends } = shared.deployment.disturbances;
-    this.history = new History(this.name, { ...bodies, order, disturbedAt, repeatsSends });
+    this.history = new History(this.name, { ...bodies, order, disturbedAt });
     const histories = [this.history, ...copies.map((name) => new History(name, bodies))];
     this.readers = histories.map((history) => new Reader(this.#context, history));
   }

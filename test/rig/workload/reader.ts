@@ -152,7 +152,7 @@ export class Reader {
     const heldUntil = this.#leaseEnd(Math.max(since, history.sentAt(number) ?? since));
     const { deployment, protocol } = this.#context;
     // These protocols have no ids, so a copy shows only as a second delivery on one connection.
-    const keepsLeases = protocol.guarantees.outlivesLeaders && !deployment.disturbances.repeatsSends;
+    const keepsLeases = protocol.guarantees.outlivesLeaders;
     history.deliver({
       body,
       id: position ?? id,

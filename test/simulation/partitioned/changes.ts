@@ -1,6 +1,5 @@
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import type { Change } from '../../../src/core/registry/types.js';
-import { NUMBERED_CALLS, useStoreFeature } from '../../../src/core/ports/store-features.js';
 import { Violation } from '../history.js';
 import { orRefusal, type Calls } from './calls.js';
 import { DEAD } from './channels.js';
@@ -8,7 +7,6 @@ import type { Member } from './member.js';
 import type { Traffic } from './traffic.js';
 import type { PartitionedWorld } from './world.js';
 
-const RETRY_MS = 50;
 const COUNTER = { kind: 'counter', key: 'the one' };
 
 /** Clients that change the catalog from several nodes at once. */
@@ -32,18 +30,6 @@ export class Changes {
     const version = access.catalog.registry.get(COUNTER.kind, COUNTER.key)?.version ?? 0;
     if (version < this.#newest && access.isCurrent)
       throw new Violation(`${name} is current with version ${version}, and ${this.#newest} is confirmed`);
-  }
-
-  /** Finalizes the upgrade. That is refused while a joining node has not announced its features. */
-  async finalize(afterMs: number): Promise<void> {
-    await this.#calls.pause(afterMs);
-    while (!this.#world.isEnding) {
-      const answer = await this.#calls.make(await this.#calls.anyMember(), 'finalize', (broker) =>
-        orRefusal(broker.change([useStoreFeature(NUMBERED_CALLS)]), 'precondition'),
-      );
-      if (Array.isArray(answer)) return;
-      await this.#calls.pause(RETRY_MS);
-    }
   }
 
   async count(): Promise<void> {

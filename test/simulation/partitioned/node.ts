@@ -205,7 +205,7 @@ export class PartitionedProcess extends BaseProcess {
       coordinator,
       bus,
       partitions: journals.length,
-      format: { isNew: async () => this.#world.startsFinalized },
+      format: { isNew: async () => true },
       controllerPrefixes: [],
       leaseMs: TIMES.leaseMs,
       openJournal: (request) => this.openJournal(request),

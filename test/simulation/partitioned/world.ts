@@ -48,8 +48,6 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
   readonly gateway = this.random.chance(0.25) ? this.nodeNames[0] : undefined;
   /** In some seeds every partition counts as large, so that its next leader follows it. */
   readonly largeBytes = this.random.chance(0.3) ? 0 : Infinity;
-  /** A third of the seeds start with `NUMBERED_CALLS`, a third get it among the faults, and a third never. */
-  readonly startsFinalized: boolean = this.seed % 3 === 1;
   /** Small, so that faults and changes happen in the middle of a copy. */
   readonly catalogSliceEntries = 2 + this.random.below(20);
   readonly catalogs = new Catalogs();
@@ -88,8 +86,6 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
       const { lockedGroups } = this;
       if (lockedGroups !== undefined) await this.finish(lockedGroups.setUp());
       const disasters = new Disasters(this, mishapsOf(this, this.#changes));
-      if (this.seed % 3 === 2 && this.outage === undefined)
-        this.calls.supervise(this.#changes.finalize(this.random.below(TROUBLE_MS)));
       if (this.outage === undefined) disasters.begin();
       this.wrongClock?.begin();
       if (this.outage?.isBusy !== false) {

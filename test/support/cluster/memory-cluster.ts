@@ -39,8 +39,6 @@ export type MemoryClusterOptions = Pick<NodeParts, 'partitions'> &
   > & {
     /** The journals of an earlier cluster, to restart from. */
     readonly journals?: ReadonlyMap<number, WatchedJournal>;
-    /** With false, a new cluster lacks `NUMBERED_CALLS`, like one that was upgraded from 0.6.0. */
-    readonly isFinalized?: boolean;
   };
 
 export interface MemoryNode {
@@ -94,7 +92,7 @@ export class MemoryCluster {
       ...this.#options,
       coordinator,
       bus,
-      format: { isNew: async () => this.#options.isFinalized ?? true },
+      format: { isNew: async () => true },
       leaseMs: LEASE_MS,
       openJournal: async ({ partition, leaderEpoch, onFollow }) => {
         onFollow(0);

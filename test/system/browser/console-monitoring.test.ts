@@ -105,7 +105,6 @@ describe.skipIf(found === undefined)('monitoring in the console', () => {
     const json = {
       node: 'a',
       members: [{ id: 'node-a', host: 'h', role: 'owner', epoch: 1, lag: 0 }],
-      pendingUpgrade: { command: 'polymq cluster finalize', olderNodes: ['node-b'] },
     };
     await page().route('**/api/v1/*', (route) =>
       route.fulfill(
@@ -118,7 +117,6 @@ describe.skipIf(found === undefined)('monitoring in the console', () => {
     await page().reload();
     await see('No leader.');
     await expectRows(['node-a']);
-    await see('polymq cluster finalize');
     await page().unrouteAll({ behavior: 'ignoreErrors' });
     await page().reload();
   });

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   builtRelease,
+  RELEASE,
   RELEASE_BEFORE_SHARE_GROUPS,
   RELEASE_BEFORE_FINALIZE,
   RELEASE_BEFORE_KAFKA,
@@ -18,9 +19,12 @@ import { expectToCarryOn, fillStore, stateOf } from '../../support/kafka/stored-
 
 const PATIENTLY = { timeout: 60_000, interval: 200 };
 const LEASE_MS = 5_000;
-const isReleaseMissing = [RELEASE_BEFORE_SHARE_GROUPS, RELEASE_BEFORE_FINALIZE, RELEASE_BEFORE_KAFKA].some(
-  (commit) => builtRelease(commit) === undefined,
-);
+const isReleaseMissing = [
+  RELEASE,
+  RELEASE_BEFORE_SHARE_GROUPS,
+  RELEASE_BEFORE_FINALIZE,
+  RELEASE_BEFORE_KAFKA,
+].some((commit) => builtRelease(commit) === undefined);
 
 async function setUp(partitions = 4) {
   const nats = await startNats();
@@ -33,17 +37,6 @@ async function setUp(partitions = 4) {
     NATS_LEASE_MS: String(LEASE_MS),
   };
   return {
-    startWithAuthorizer: async () => {
-      const node = await spawnBroker({
-        folder: '',
-        environment: { ...environment, CONNECTORS_KAFKA_AUTHORIZER: 'true' },
-        nodeFlags: UNOPTIMIZED,
-      });
-      onTestFinished(async () => {
-        await node.kill();
-      });
-      return node;
-    },
     start: () => startKafkaNode({ url: nats.url, partitions, leaseMs: LEASE_MS }),
     startRelease: async (commit: string) => {
       const main = join(builtRelease(commit)!, 'dist/app/main.js');
@@ -66,67 +59,45 @@ describe.skipIf(natsMissing !== undefined || isReleaseMissing)('this version', {
   it('refuses 0.1.0 with one partition, and leaves its store as it is', async () => {
     const { start, startRelease } = await setUp(1);
     const old = await startRelease(RELEASE_BEFORE_KAFKA);
-    await expect(start()).rejects.toThrow('a release before 0.6.0');
+    await expect(start()).rejects.toThrow('a release before 0.7.0');
     await old.kill('SIGTERM');
     await (await start()).stop();
     await startRelease(RELEASE_BEFORE_KAFKA);
   });
 
-  it('creates no share group beside 0.6.0, which refuses the store once it has one', async () => {
-    const { start, startRelease } = await setUp(2);
-    const old = await startRelease(RELEASE_BEFORE_SHARE_GROUPS);
-    const node = await start();
-    const member = { groupId: 'workers', memberId: 'ann', subscribedTopicNames: ['orders'] };
-    const heartbeat = async () => (await wireOf(node)).call('ShareGroupHeartbeat', 1, member);
-    await expect.poll(async () => (await heartbeat()).errorMessage, PATIENTLY).toContain('Upgrade that node');
-    await old.kill('SIGTERM');
-    await expect.poll(heartbeat, PATIENTLY).toMatchObject({ errorCode: 0 });
-    await node.stop();
-    await expect(startRelease(RELEASE_BEFORE_SHARE_GROUPS)).rejects.toThrow('format 15');
-  });
+  it.each([
+    ['0.4.0', RELEASE_BEFORE_FINALIZE],
+    ['0.6.0', RELEASE_BEFORE_SHARE_GROUPS],
+  ])(
+    'refuses %s, migrates once that is killed, and leaves the way back to 0.7.0 open',
+    async (_name, commit) => {
+      const { start, startRelease } = await setUp();
+      const old = await startRelease(commit);
+      const writer = await fillStore(await wireTo(old));
+      await expect(start()).rejects.toThrow('Upgrade every node to 0.7.0');
+      const state = await stateOf(await wireTo(old));
+      await old.kill();
 
-  it('stores no ACL beside 0.6.0, which refuses the store once it has one', async () => {
-    const { startWithAuthorizer, startRelease } = await setUp(2);
-    const old = await startRelease(RELEASE_BEFORE_SHARE_GROUPS);
-    const node = await startWithAuthorizer();
-    const creations = [
-      { resourceType: 2, resourceName: 'a', principal: 'User:a', host: '*', operation: 3, permissionType: 2 },
-    ];
-    const deny = async () => (await (await wireTo(node)).call('CreateAcls', 3, { creations })).results[0]!;
-    expect((await deny()).errorMessage).toContain('Upgrade that node');
-    await old.kill('SIGTERM');
-    await expect.poll(deny, PATIENTLY).toMatchObject({ errorCode: 0 });
-    await node.kill('SIGTERM');
-    await expect(startRelease(RELEASE_BEFORE_SHARE_GROUPS)).rejects.toThrow('format 16');
-  });
+      const nodes = await Promise.all([start(), start(), start()]);
+      await balanced(nodes);
+      const { registry } = nodes[0].broker;
+      await expect
+        .poll(() => KEYED_KINDS.filter(({ kind }) => registry.count(kind) > 0), PATIENTLY)
+        .toEqual([]);
+      expect(await stateOf(await wireOf(nodes[0]))).toEqual(state);
+      await Promise.all(nodes.map((node) => node.stop(0)));
 
-  it('refuses 0.4.0, migrates once that is killed, and leaves the way back to 0.6.0 open', async () => {
-    const { start, startRelease } = await setUp();
-    const old = await startRelease(RELEASE_BEFORE_FINALIZE);
-    const writer = await fillStore(await wireTo(old));
-    await expect(start()).rejects.toThrow('Upgrade every node to 0.6.0');
-    const state = await stateOf(await wireTo(old));
-    await old.kill();
+      await expect(startRelease(commit)).rejects.toThrow(/(format|version) 14/);
+      const wire = await wireTo(await startRelease(RELEASE));
+      await vi.waitFor(async () => expect(await stateOf(wire)).toEqual(state), PATIENTLY);
+      await expectToCarryOn(wire, writer);
+    },
+  );
 
-    const nodes = await Promise.all([start(), start(), start()]);
-    await balanced(nodes);
-    const { registry } = nodes[0].broker;
-    await expect
-      .poll(() => KEYED_KINDS.filter(({ kind }) => registry.count(kind) > 0), PATIENTLY)
-      .toEqual([]);
-    expect(await stateOf(await wireOf(nodes[0]))).toEqual(state);
-    await Promise.all(nodes.map((node) => node.stop(0)));
-
-    await expect(startRelease(RELEASE_BEFORE_FINALIZE)).rejects.toThrow(/(format|version) 13/);
-    const wire = await wireTo(await startRelease(RELEASE_BEFORE_SHARE_GROUPS));
-    await vi.waitFor(async () => expect(await stateOf(wire)).toEqual(state), PATIENTLY);
-    await expectToCarryOn(wire, writer);
-  });
-
-  it('refuses 0.6.0 until its upgrade is finalized', async () => {
+  it('refuses 0.7.0 until its upgrade is finalized', async () => {
     const { start, startRelease } = await setUp();
     await (await startRelease(RELEASE_BEFORE_FINALIZE)).kill('SIGTERM');
-    const previous = await startRelease(RELEASE_BEFORE_SHARE_GROUPS);
+    const previous = await startRelease(RELEASE);
     await expect(start()).rejects.toThrow('its earlier upgrade was not finalized');
     await fetch(`http://127.0.0.1:${previous.port('api')}/api/v1/cluster/finalize`, { method: 'POST' });
     await start();

@@ -50,9 +50,9 @@ describe.skipIf(natsMissing !== undefined).each(STORES)(
       },
     );
 
-    it('have the format of 0.6.0 or their own later one, with their records and routes in the partitions', () => {
+    it('have the format 14 or their own later one, with their records and routes in the partitions', () => {
       const { registry } = node.broker;
-      expect(formatFor(featuresInUse(registry))).toBe(release.clusterFormat ?? 13);
+      expect(formatFor(featuresInUse(registry))).toBe(release.clusterFormat ?? 14);
       expect(KEYED_KINDS.filter(({ kind }) => registry.count(kind) > 0)).toEqual([]);
       for (const { value } of registry.list<RouteRecord>(ROUTE_KIND))
         if (value.definition.from === 'sqs.routed')

@@ -18,8 +18,8 @@ import { featuresInUse, formatFor, NUMBERED_CALLS } from '../../../src/core/port
 const PATIENT = { timeout: 60_000 };
 const BUCKET = 'polymq-cluster';
 const CONTROLLER_STREAMS = ['polymq-journal-0', 'polymq-checkpoint-0'];
-const FEATURES_0_6 = String(withFeatures({})['features']).replace(NUMBERED_CALLS, '');
-const FEATURES_0_5 = FEATURES_0_6.replace('lease.witness', '');
+const FEATURES_0_7 = String(withFeatures({})['features']).replace('site.unwanted', '');
+const FEATURES_0_6 = FEATURES_0_7.replace(NUMBERED_CALLS, '');
 
 const formatOf = ({ broker }: RunningBroker): number => formatFor(featuresInUse(broker.registry));
 
@@ -32,7 +32,7 @@ async function setUp() {
     startNatsNode({ url: nats.url, partitions }, { log, config: { connectors } });
   return {
     start,
-    migrations: () => log.lines.filter((line) => line.includes('0.4.0 and earlier can no longer')).length,
+    migrations: () => log.lines.filter((line) => line.includes('0.6.0 and earlier can no longer')).length,
     /** The subjects of every stream. */
     contents: async () => {
       const { streams } = await jetstreamManager(nc);
@@ -80,28 +80,25 @@ describe.skipIf(natsMissing !== undefined)("a cluster's format", { timeout: 120_
     expect(migrations()).toBe(0);
   });
 
-  it.each([
-    [14, 'alone'],
-    [13, 'beside 0.6.0'],
-  ])('is %i if the first leader ended before it had chosen, and the next starts %s', async (format, how) => {
-    const { formatAtStart, records, joinAsOlder } = await setUp();
+  it('is the newest if the first leader ended before it had chosen, and the next starts beside 0.7.0', async () => {
+    const { formatAtStart, records, joinAsOlder, migrations } = await setUp();
     await formatAtStart(1);
     await records.cluster.update((known) => ({ ...known!, isNew: true }));
-    if (how !== 'alone') await joinAsOlder(FEATURES_0_6);
-    expect(await formatAtStart()).toBe(format);
+    await joinAsOlder(FEATURES_0_7);
+    expect([await formatAtStart(), migrations()]).toEqual([14, 0]);
   });
 
-  it("is migrated once to that of 0.6.0, in spite of a killed node's heartbeat, and a loss does not raise it", async () => {
+  it("is migrated once to that of 0.7.0, in spite of a killed node's heartbeat", async () => {
     const { start, formatAtStart, leaveHeartbeat, migrations, lose } = await setUp();
     expect(await formatAtStart(1)).toBe(0);
     await leaveHeartbeat();
     const nodes = await Promise.all([start(), start()]);
-    expect(nodes.map(formatOf)).toEqual([13, 13]);
+    expect(nodes.map(formatOf)).toEqual([14, 14]);
     // A standby that still has one partition must not take over, although no channel is outside the controller.
     expect(partitionCountIn(nodes[0].broker.registry)).toBe(2);
     await Promise.all(nodes.map((node) => node.stop(0)));
     await lose(CONTROLLER_STREAMS);
-    expect([await formatAtStart(), migrations()]).toEqual([13, 1]);
+    expect([await formatAtStart(), migrations()]).toEqual([14, 1]);
   });
 
   it('stays after a loss of the controller, also with the bucket', async () => {
@@ -117,8 +114,8 @@ describe.skipIf(natsMissing !== undefined)("a cluster's format", { timeout: 120_
 
 describe.skipIf(natsMissing !== undefined)('a node that starts', { timeout: 120_000 }, () => {
   it.each([
-    ['0.5.0', 1, FEATURES_0_5, 'a release before 0.6.0 (older on old-host). Upgrade every node to 0.6.0'],
-    ['0.6.0', 2, FEATURES_0_6, 'Set NATS_PARTITIONS=1. Or stop all nodes'],
+    ['0.6.0', 1, FEATURES_0_6, 'a release before 0.7.0 (older on old-host). Upgrade every node to 0.7.0'],
+    ['0.7.0', 2, FEATURES_0_7, 'Set NATS_PARTITIONS=1. Or stop all nodes'],
   ])(
     'beside %s with NATS_PARTITIONS=%i refuses a cluster of one partition, and writes nothing',
     async (_release, partitions, features, advice) => {
@@ -133,29 +130,12 @@ describe.skipIf(natsMissing !== undefined)('a node that starts', { timeout: 120_
 });
 
 describe.skipIf(natsMissing !== undefined)('polymq cluster finalize', { timeout: 120_000 }, () => {
-  it('waits for the last older node, and is named by the status until it has run', async () => {
-    const { start, formatAtStart, joinAsOlder, records } = await setUp();
+  it('finds a migrated cluster finalized, as the inventory says too', async () => {
+    const { start, formatAtStart, records } = await setUp();
     await formatAtStart(1);
-    const leader = await start();
-    const older = await joinAsOlder(FEATURES_0_6);
-    const follower = await start();
-    const run = (...args: string[]) => runCli(follower, ['cluster', ...args]);
-    const status = async () => JSON.parse((await run('status', '--json')).out);
-    expect((await run('status')).out).toMatch(/these nodes: older\n.*run: polymq cluster finalize\n/);
-    expect(await run('finalize')).toMatchObject({
-      code: 1,
-      out: '',
-      error: expect.stringContaining('Node older on old-host runs an older version'),
-    });
-
-    await older.close();
-    await expect
-      .poll(status, PATIENT)
-      .toMatchObject({ pendingUpgrade: { command: 'polymq cluster finalize', olderNodes: [] } });
-    expect(JSON.stringify((await status()).health)).not.toContain('finalize');
-    await expect.poll(async () => (await run('finalize')).out, PATIENT).toContain('is finalized. Earlier');
-    expect([leader, follower].map(formatOf)).toEqual([14, 14]);
-    expect(await status()).not.toHaveProperty('pendingUpgrade');
+    const node = await start();
+    const run = (...args: string[]) => runCli(node, ['cluster', ...args]);
+    expect(JSON.parse((await run('status', '--json')).out)).not.toHaveProperty('pendingUpgrade');
     expect(await run('finalize', '--json')).toMatchObject({
       code: 0,
       out: '{"outcome":"already-finalized"}\n',

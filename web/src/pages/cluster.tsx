@@ -31,18 +31,6 @@ const PARTITION_COLUMNS: readonly Column<Partition>[] = [
   { title: 'Outbox messages', look: 'number', show: ({ letters }) => count(letters) },
 ];
 
-function PendingUpgrade({ command, olderNodes }: NonNullable<Cluster['pendingUpgrade']>) {
-  return (
-    <Card title="The upgrade is not finalized">
-      <p class="card-text">
-        A change of leader can still fail or repeat a call.{' '}
-        {olderNodes.length > 0 && `First upgrade these nodes: ${olderNodes.join(', ')}. `}
-        To finalize the upgrade, run <code>{command}</code>. That ends the way back to the earlier release.
-      </p>
-    </Card>
-  );
-}
-
 export function ClusterPage() {
   const cluster = useApi<Cluster>('cluster');
   return (
@@ -62,10 +50,9 @@ export function ClusterPage() {
         </Card>
       ) : (
         <Await of={cluster}>
-          {({ members, partitions, health, pendingUpgrade }) => (
+          {({ members, partitions, health }) => (
             <>
               <ClusterHealth health={cluster.error === undefined ? health : undefined} />
-              {pendingUpgrade && <PendingUpgrade {...pendingUpgrade} />}
               <Card title="Nodes">
                 <Table label="Nodes" columns={MEMBER_COLUMNS} rows={members} keyOf={({ id }) => id} />
               </Card>

@@ -7,17 +7,16 @@ import { CommandFailure, type Terminal } from '../terminal/output.js';
 
 /** The controller first writes two checkpoints, which may be large. */
 const WAIT_MS = 300_000;
-const NO_WAY_BACK = 'Earlier releases can no longer join this cluster or open its store.';
 
 const OUTCOMES: Readonly<Record<FinalizeOutcome, string>> = {
-  finalized: `The upgrade is finalized. ${NO_WAY_BACK}`,
-  'already-finalized': `The cluster was already finalized. ${NO_WAY_BACK}`,
+  finalized: 'The upgrade is finalized. Earlier releases can no longer join this cluster or open its store.',
+  'already-finalized': 'The cluster was already finalized. Nothing was changed.',
   'not-needed': 'A cluster with one partition has nothing to finalize. Nothing was changed.',
 };
 
 export function addFinalize(group: Command, terminal: Terminal): void {
   const command = addApi(group.command('finalize'), terminal)
-    .description('finish an upgrade of all nodes; this ends the way back to the earlier release')
+    .description('finish an upgrade to 0.7.0; this ends the way back to 0.6.0')
     .option('--json', 'print the result as JSON')
     .action(async () => {
       const api = new ApiClient(command);
@@ -44,6 +43,7 @@ function explain(error: unknown): never {
   ]);
 }
 
+/** Only a node of an earlier release reports one. */
 export function formatPendingUpgrade(pending: ClusterStatus['pendingUpgrade']): string {
   if (pending === undefined) return '';
   const { olderNodes, command } = pending;

@@ -14,7 +14,7 @@ import type { AdminContext, ClusterShovels } from '../shovels/running.js';
 import { bindingOfRecord, bindingRecord } from '../topology/records.js';
 import { MEMBERSHIP } from '../topology/sharing.js';
 import { Topology, type TopologyParts } from '../topology/topology.js';
-import { changeInParts, dropTransient, restoreChannels, vhostChange } from '../topology/transient.js';
+import { changeInParts, dropTransient, vhostChange } from '../topology/transient.js';
 import { Vhost } from '../topology/vhost.js';
 import { ReplyError } from '../wire/reply.js';
 import { SERVICE, type ControllerCall } from './calls.js';
@@ -179,10 +179,9 @@ export class AmqpCluster {
   /** Drops the transient definitions if no node is left that has served them, which is a restart of the whole broker. */
   async takeOver(context: ConnectionContext): Promise<void> {
     const { broker } = this.#parts;
-    const { vhosts, sharing } = this.topology;
+    const { vhosts } = this.topology;
     if (this.#membership.isLeading) return;
-    if (await this.#retries.repeat(() => this.#membership.hasSurvivor()).catch(() => true))
-      return restoreChannels(broker, vhosts.all, sharing);
+    if (await this.#retries.repeat(() => this.#membership.hasSurvivor()).catch(() => true)) return;
     await dropTransient(broker);
     for (const vhost of vhosts.all) forgetIfUnrecorded(context, vhost);
     await changeInParts(broker, vhosts.all.map(vhostChange));

@@ -2,7 +2,6 @@ import { percentEncode } from '../../../base/percent.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Change, RegistryEntry, RegistryView } from '../../../core/registry/types.js';
 import type { Identity } from '../model/clients.js';
-import { creationOf } from './channel-settings.js';
 import {
   BINDING_KIND,
   EXCHANGE_KIND,
@@ -11,7 +10,7 @@ import {
   resourceKey,
   type QueueRecord,
 } from './records.js';
-import { TRANSIENT, transientKind, MEMBERSHIP, type Sharing } from './sharing.js';
+import { TRANSIENT, transientKind, MEMBERSHIP } from './sharing.js';
 import type { Vhost } from './vhost.js';
 import type { Broker } from '../../../core/broker-api.js';
 
@@ -69,22 +68,6 @@ export async function dropTransient(broker: Broker): Promise<void> {
     ...channels.map((channel): Change => ({ do: 'delete-queue', channel })),
     ...[TRANSIENT_QUEUES, transientKind(EXCHANGE_KIND), TRANSIENT_VHOSTS].flatMap(removals),
   ]);
-}
-
-/**
- * Creates the channels of transient queues that 0.6.0 declared before it was finalized. They were in the memory of the controller's
- * former leader, and their clients may still be connected.
- */
-export function restoreChannels(broker: Broker, vhosts: readonly Vhost[], sharing: Sharing): Promise<void> {
-  const changes = vhosts.flatMap((vhost) =>
-    [...vhost.queues.values()]
-      .filter(
-        (one) =>
-          !one.durable && one.exclusiveTo === undefined && broker.queueStats(one.channel) === undefined,
-      )
-      .flatMap((one) => creationOf(broker, vhost, one, { ...one, sharing })),
-  );
-  return changeInParts(broker, changes);
 }
 
 export function* inParts<T>(items: readonly T[]): Iterable<readonly T[]> {

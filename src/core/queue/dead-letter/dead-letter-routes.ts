@@ -107,7 +107,7 @@ export class DeadLetterRoutes {
   ): Promise<void> | undefined {
     const routable = this.#routable(from, { reason: letter.reason, at: this.#core.clock.now() }, letter.body);
     const copies = this.#resolve(letter.route, routable);
-    if (copies === undefined || this.#mustWait(copies)) {
+    if (copies === undefined || this.#exceedsQuota(copies)) {
       this.#keep(from);
       return undefined;
     }
@@ -123,18 +123,13 @@ export class DeadLetterRoutes {
     const from = { queue, slot: letter.slot };
     const routable = this.#routable(from, letter, body);
     const copies = this.#resolve(route, routable);
-    if (copies === undefined || this.#mustWait(copies)) return 'waits';
+    if (copies === undefined || this.#exceedsQuota(copies)) return 'waits';
     this.#core.queues.pick(queue, letter.slot);
     return this.#outcomeOf(from, this.#sendOnce(from, routable, copies));
   }
 
-  /** A node of the previous release would drop a copy whose target is deleted. */
-  #mustWait(copies: readonly DeadLetterCopy[]): boolean {
-    const { outboxPort } = this.#channels;
-    if (this.#admission.quotaRefusal(AT_MOST_ONCE, copies) !== undefined) return true;
-    return copies.some(
-      ({ channel }) => outboxPort?.isBeingDeleted(channel) === true && !outboxPort.routesAgain(),
-    );
+  #exceedsQuota(copies: readonly DeadLetterCopy[]): boolean {
+    return this.#admission.quotaRefusal(AT_MOST_ONCE, copies) !== undefined;
   }
 
   /** A dead letter whose move has failed is held again. */

@@ -66,8 +66,6 @@ export interface OutboxPort {
   hasLog(name: ChannelName): boolean;
   /** Whether a deletion may already have found the channel empty, so that a new message would be deleted with it. */
   isBeingDeleted(name: ChannelName): boolean;
-  /** See `PeerPartitions.routesAgain`. */
-  routesAgain(): boolean;
   /** See `PeerPartitions.isStale`. */
   isStale(): boolean;
   /** Throws `precondition` when one of them is in another partition. */

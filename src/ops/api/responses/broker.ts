@@ -152,7 +152,7 @@ export const Cluster = object({
         command: text('The command that finalizes it.'),
         olderNodes: list(text(), 'The ids of the members to upgrade first.'),
       },
-      'Present while the node knows that the upgrade is not finalized. It does not affect `health`.',
+      'Present if a node of an earlier release answers whose upgrade is not finalized. It does not affect `health`.',
     ),
   ),
   skippedDeclarations: v.optional(

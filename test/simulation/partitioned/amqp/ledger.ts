@@ -122,11 +122,7 @@ export class Ledger {
     if (outcome !== 'unknown') message.answeredAt ??= this.#world.time.now;
   }
 
-  /** Without numbered calls, a node repeats the publishes whose outcome a failure has hidden. It pauses before that. */
-  mayBeStoredTwice(message: Message): boolean {
-    return !this.#world.startsFinalized && this.#mayBeRepeated(message);
-  }
-
+  /** A node repeats the publishes whose outcome a failure has hidden. It pauses before that. */
   #mayBeRepeated({ sentAt, answeredAt = this.#world.time.now }: Message): boolean {
     return !this.#world.isPlanned && answeredAt - sentAt >= CLUSTER_LIMITS.retryMs * 0.9;
   }
@@ -160,7 +156,7 @@ export class Ledger {
   /** Checks the messages that were delivered before their publisher learned that they were returned. */
   checkReturned(): void {
     for (const message of this.#messages.values()) {
-      if (message.outcome !== 'returned' || this.mayBeStoredTwice(message)) continue;
+      if (message.outcome !== 'returned') continue;
       if (![...message.latest.values()].every((one) => this.#mayBeForgotten(one)))
         this.#world.violate('routing', `${message.id} was returned and delivered`);
     }
@@ -172,7 +168,7 @@ export class Ledger {
     for (const { message, reader } of this.#acknowledged) {
       const { channel, queue } = reader;
       const isAccepted = channel.isOpen || (channel.connection.isSafe && channel.closedBy?.code === 200);
-      if (!isAccepted || this.mayBeStoredTwice(message)) continue;
+      if (!isAccepted) continue;
       const copy = `${message.id} of ${queue}`;
       const other = accepted.get(copy);
       if (other !== undefined)
@@ -211,8 +207,7 @@ export class Ledger {
       message.doubtfulDeliveries++;
       return holding;
     }
-    if (!this.mayBeStoredTwice(message) && (model.mayRepeat !== true || world.isPlanned))
-      this.#checkRepeat(holding);
+    if (model.mayRepeat !== true || world.isPlanned) this.#checkRepeat(holding);
     if (model.order !== undefined && !message.latest.has(model)) this.#checkOrder(holding, model.order);
     if (model.isSingle === true) this.#checkSingle(holding);
     message.latest.set(model, holding);
@@ -257,7 +252,6 @@ export class Ledger {
     if (route === undefined) this.#world.violate('routing', `${message.id} has reached ${model.name}`);
     else if (
       other !== undefined &&
-      !this.mayBeStoredTwice(message) &&
       ![message.latest.get(other)!, holding].some((one) => this.#mayBeForgotten(one))
     )
       this.#world.violate('routing', `${message.id} has reached both ${other.name} and ${model.name}`);

@@ -53,8 +53,6 @@ export class AmqpWorld extends PartitionedWorld {
   readonly isPlanned = this.weather === 'planned';
   /** Whether the nodes follow RabbitMQ 4.2. */
   readonly hasVersion = this.seed % 11 < 4;
-  /** The other seeds run as during an upgrade, when calls are not numbered. */
-  override readonly startsFinalized = this.seed % 7 !== 6;
   override readonly witness = new SimulatedBucket(this.time);
   readonly messages = new Ledger(this);
   readonly clients = new Clients(this);

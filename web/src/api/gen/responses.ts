@@ -141,7 +141,7 @@ export type Cluster = {
     /** Their ids. */ readonly nodes: ReadonlyArray<string>;
     /** The value for `NATS_PARTITIONS` with which they get new queues. */ readonly partitionsAdvised: number;
   };
-  /** Present while the node knows that the upgrade is not finalized. It does not affect `health`. */ readonly pendingUpgrade?: {
+  /** Present if a node of an earlier release answers whose upgrade is not finalized. It does not affect `health`. */ readonly pendingUpgrade?: {
     /** The command that finalizes it. */ readonly command: string;
     /** The ids of the members to upgrade first. */ readonly olderNodes: ReadonlyArray<string>;
   };

@@ -1,5 +1,5 @@
 import type { RoutingTarget } from '../../../../core/ports/placement.js';
-import { status, type GrpcStatus, type StatusCode } from '../../../../transport/grpc/status-codes.js';
+import type { GrpcStatus, StatusCode } from '../../../../transport/grpc/status-codes.js';
 import type { CallMetadata } from '../../../../transport/grpc/handlers.js';
 import type { ConsumerConnection } from '../../../../core/ports/observer.js';
 import type { BrokerErrorOptions } from '../../../../core/errors.js';
@@ -97,7 +97,6 @@ export function metadataOf({ peerName, connection, fields }: Head): CallMetadata
 interface StatusJson {
   readonly code: StatusCode;
   readonly details: string;
-  /** Always sent with INTERNAL, because 0.6.0 would otherwise infer it from the text. */
   readonly error?: Pick<BrokerErrorOptions, 'errorCode'> | undefined;
   readonly trailers?: readonly (readonly [string, string | { readonly base64: string }])[] | undefined;
 }
@@ -106,7 +105,7 @@ export function encodeStatus({ code, details, errorCode, trailers }: GrpcStatus)
   const json: StatusJson = {
     code,
     details,
-    error: errorCode !== undefined || code === status.INTERNAL ? { errorCode } : undefined,
+    error: errorCode === undefined ? undefined : { errorCode },
     trailers: trailers?.map(([name, value]) => [
       name,
       typeof value === 'string' ? value : { base64: Buffer.from(value).toString('base64') },

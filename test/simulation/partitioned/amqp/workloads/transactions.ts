@@ -84,7 +84,7 @@ export class Transactions implements Workload {
           'transaction',
           `${arrived} outputs of ${input.id} have arrived, and their transaction is ${outcome}`,
         );
-      if (arrived > 0 && applied.has(input) && !world.messages.mayBeStoredTwice(input))
+      if (arrived > 0 && applied.has(input))
         world.violate('transaction', `${input.id} has been processed twice`);
       if (arrived > 0) applied.add(input);
     }
@@ -158,16 +158,12 @@ export class Transactions implements Workload {
     } catch (error) {
       if (!(error instanceof Closed)) throw error;
       const isRolledBack = /rolled back|partial tx completion/.test(error.message);
-      if (
-        channel.connection.isSafe &&
-        (isRolledBack || world.isPlanned || world.startsFinalized || !error.message.includes('unknown'))
-      )
+      if (channel.connection.isSafe)
         world.violate(
           isRolledBack ? 'held' : 'clients',
           `the commit of ${holding.message.id} on ${channel.name} fails with ${error.message}`,
         );
-      if (world.startsFinalized && error.code === 406 && !isRolledBack)
-        world.calls.supervise(this.#requireEnded(channel, error));
+      if (error.code === 406 && !isRolledBack) world.calls.supervise(this.#requireEnded(channel, error));
       if (isRolledBack) return 'rolled back';
       // The last check finds out whether it is gone.
       messages.acknowledged(holding.message, INPUT);

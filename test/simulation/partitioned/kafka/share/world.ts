@@ -32,7 +32,6 @@ export type Rule = 'lock' | 'limit' | 'finished' | 'dead letters';
 export class ShareWorld extends PartitionedWorld {
   readonly deliveryLimit = 2 + this.random.below(2);
   readonly hasDeadLetters = this.random.chance(0.6);
-  override readonly startsFinalized = true;
   override readonly witness = new SimulatedBucket(this.time);
   readonly shares = new ShareLedger(this);
   topicId = '';
