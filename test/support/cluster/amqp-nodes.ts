@@ -58,6 +58,7 @@ export class AmqpNodes {
     const leaders = async () =>
       new Set((await statusOf(first)).partitions?.slice(1).flatMap(({ owner }) => owner ?? [])).size;
     await vi.waitUntil(async () => (await leaders()) === 3, PATIENTLY);
+    await Promise.all(others.map(untilServingItself));
     return [first, ...others];
   }
 
@@ -119,6 +120,21 @@ export async function startLocalNode({
 export async function statusOf(node: Ports, query = '') {
   const response = await fetch(`http://127.0.0.1:${node.port('api')}/api/v1/cluster${query}`);
   return (await response.json()) as ClusterStatus & { channel: { partition: number } };
+}
+
+/** Until the controller's leader has listed a new node, that node forwards its AMQP connections, and they outlive its crash. */
+export async function untilServingItself(node: Ports): Promise<void> {
+  const { node: id } = await statusOf(node);
+  const servesItself = async () => {
+    const name = `probe-${node.port('amqp')}`;
+    const options = { clientProperties: { connection_name: name } };
+    const probe = await connect(`amqp://127.0.0.1:${node.port('amqp')}`, options);
+    const listed = await fetch(`http://127.0.0.1:${node.port('api')}/api/v1/connections?search=${name}`);
+    const { connections } = (await listed.json()) as { connections: { id: string }[] };
+    await probe.close();
+    return connections.some((one) => one.id.endsWith(`@${id}`));
+  };
+  await vi.waitUntil(servesItself, PATIENTLY);
 }
 
 export async function clientOf(node: Ports, vhost = ''): Promise<AmqpClient> {

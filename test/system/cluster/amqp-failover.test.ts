@@ -12,6 +12,7 @@ import {
   publish,
   statusOf,
   transactional,
+  untilServingItself,
   type AmqpClient,
 } from '../../support/cluster/amqp-nodes.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
@@ -162,6 +163,7 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
       nodes.start(lease),
       nodes.start({ ...lease, NATS_GATEWAY: 'true' }),
     ]);
+    await untilServingItself(stopping);
     const ledBy = ({ node, partitions = [] }: ClusterStatus) =>
       partitions.filter(({ owner }) => owner === node);
     await expect.poll(() => statusOf(failed).then(ledBy), PATIENTLY).not.toEqual([]);
@@ -205,6 +207,7 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
   it('routes by a binding that was confirmed while its node was frozen', async () => {
     const a = await nodes.start();
     const frozen = await nodes.start({ NATS_GATEWAY: 'true' });
+    await untilServingItself(frozen);
     const [reader, sender] = await Promise.all([clientOf(a), clientOf(frozen)]);
     const link = await (await LinkClient.connect(frozen.port('amqp'))).sender('/exchanges/amq.fanout');
     await link.send('unroutable');
@@ -221,6 +224,7 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
   it('shows a healthy queue before it has given up on a frozen node', async () => {
     const a = await nodes.start({ NATS_LEASE_MS: '20000' });
     const frozen = await nodes.start({ NATS_LEASE_MS: '20000', NATS_GATEWAY: 'true' });
+    await untilServingItself(frozen);
     const reader = await clientOf(a);
     await reader.channel.assertQueue('healthy');
     await collect(reader, 'healthy');

@@ -21,6 +21,26 @@ it('lists a returning node only when it has seen that it was unlisted', async ()
   expect(nodes.listed).toEqual(['leader', 'starting', 'returning']);
 });
 
+it('lists a node that joins while the list is being written, without waiting for the next tick', async () => {
+  const members = ['leader', 'first'];
+  const nodes = { self: 'leader', listed: ['leader'], peers: { members: () => [...members] } };
+  const stored = [];
+  const change = ([{ value }]) =>
+    new Promise((resolve) => stored.push(() => resolve((nodes.listed = value))));
+  const membership = new Membership({ nodes, broker: { change } } as never);
+  membership.isLeading = true;
+  void membership.update();
+  await vi.waitUntil(() => stored.length === 1);
+  members.push('second');
+  const updated = membership.update();
+  await new Promise(setImmediate);
+  stored[0]();
+  await new Promise(setImmediate);
+  stored[1]?.();
+  await updated;
+  expect(nodes.listed).toEqual(['leader', 'first', 'second']);
+});
+
 it.each([
   ['answers', true],
   ['is silent', false],

@@ -25,7 +25,7 @@ export class Membership {
   /** The members that have said that they serve no more clients. */
   readonly #left = new Set<string>();
   readonly #everListed = new LinkedMap<string, true>();
-  #writing: Promise<unknown> | undefined;
+  #writing: Promise<boolean> | undefined;
 
   constructor(parts: MembershipParts) {
     this.#parts = parts;
@@ -51,7 +51,7 @@ export class Membership {
 
   /** Never rejects. The next tick repeats what has failed. */
   async update(): Promise<void> {
-    const { nodes, broker, log } = this.#parts;
+    const { nodes } = this.#parts;
     const members = nodes.peers.members();
     const known = new Set([...nodes.listed, ...members]);
     for (const states of [this.#left, this.#silentSince])
@@ -62,10 +62,24 @@ export class Membership {
     const joining = await this.#joining(members);
     const value = [...new Set([...nodes.listed, ...joining])].filter((node) => !this.#isGone(node, members));
     if (value.join() === nodes.listed.join()) return;
-    await (this.#writing ??= broker
-      .change([{ do: 'put', ...MEMBERSHIP, value }])
-      .catch((error: unknown) => log.debug('Failed to update the list of nodes that serve AMQP', { error }))
-      .finally(() => (this.#writing = undefined)));
+    if (this.#writing === undefined) {
+      await (this.#writing = this.#write(value).finally(() => (this.#writing = undefined)));
+      return;
+    }
+    // The write under way does not have this change. A node that waited for the next tick would forward its first clients for good.
+    if (await this.#writing) await this.update();
+  }
+
+  /** Resolves with whether the list was stored. */
+  async #write(value: readonly string[]): Promise<boolean> {
+    const { broker, log } = this.#parts;
+    try {
+      await broker.change([{ do: 'put', ...MEMBERSHIP, value }]);
+      return true;
+    } catch (error) {
+      log.debug('Failed to update the list of nodes that serve AMQP', { error });
+      return false;
+    }
   }
 
   /** A returning node catches up in one step. If it were listed again by then, it would not notice that it has lost its exclusive queues. */
