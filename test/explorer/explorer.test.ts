@@ -40,7 +40,19 @@ function testSeeds(explorer: Explorer, first: number, count: number): void {
 describe('one node', () => testSeeds(useExplorer(false), 0, sampled(240)));
 
 // Seeds from 24 on have the MQTT bridge, and those before have AMQP's queues spread.
-describe.skipIf(natsMissing)('a cluster', () => testSeeds(useExplorer(true), 22, scaled(15)));
+describe.skipIf(natsMissing)('a cluster', () => {
+  const explorer = useExplorer(true);
+  testSeeds(explorer, 22, scaled(15));
+
+  it("keeps a relay's messages when a node stops that forwards its two protocols", async () => {
+    const traffic = (['amqp10', 'stomp'] as const).map(
+      (via, i) => ({ is: 'relay', name: `relay_${i}`, via, to: 'amqp-confirms', prefetch: 20 }) as const,
+    );
+    const steps = [{ do: 'restart', first: 'clients', traffic }] as const;
+    const failure = await explorer.run({ ...explorer.generate(36), shapes: [], steps });
+    if (failure) expect.fail(formatFailure(failure));
+  });
+});
 
 describe('the explorer', () => {
   const explorer = useExplorer(false);

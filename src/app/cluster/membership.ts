@@ -7,7 +7,7 @@ import type { JournalRequest } from '../../cluster/partitions/replica.js';
 import { controllerReportOf, type ControllerReport } from '../../cluster/partitions/reports.js';
 import type { Address } from '../../connectors/kit/connector.js';
 import { ForwardedSocket } from '../../transport/net/forwarded-socket.js';
-import { LEAVING } from '../../transport/net/tcp-listener.js';
+import { LEAVING, LeavingConnections } from '../../transport/net/leaving-connections.js';
 import { BrokerError, isOutage } from '../../core/errors.js';
 import type { Journal } from '../../core/ports/journal.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
@@ -188,6 +188,7 @@ export class Membership {
   /** Passes waiting connections, and those that other nodes forward, to this node's connectors. */
   acceptForwarded(): void {
     const { admit } = this.#parts.serving;
+    const leavingConnections = new LeavingConnections();
     this.#ownConnectors.resolve(admit);
     this.#unserve = this.cluster.connections.serve(
       (head, stream, leaving, accepter) =>
@@ -202,7 +203,7 @@ export class Membership {
           socket.once('close', resolve);
           leaving.addEventListener('abort', () => {
             noteInterrupted(holderOf(socket));
-            socket.emit(LEAVING);
+            socket.emit(LEAVING, leavingConnections);
           });
           admit(head.listener, socket.asSocket);
         }),

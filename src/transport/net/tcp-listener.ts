@@ -13,11 +13,9 @@ import { HANDED_OVER, joinedSockets, SHARED_PORT_LIMITS, SharedPort, type PortGu
 import { chargeSocket } from './socket-memory.js';
 import { TlsGate, type TlsSource } from './tls-gate.js';
 import { inputOf } from './connection-input.js';
-import { dismissConsumers, type DrainablePeer } from './consumers-first.js';
+import type { DrainablePeer } from './consumers-first.js';
+import { LEAVING, type LeavingConnections } from './leaving-connections.js';
 import type { OutageMode } from '../../core/ports/faults.js';
-
-/** Emitted on a forwarded socket whose forwarding is about to end. The listener then drains only that connection. */
-export const LEAVING = Symbol('leaving');
 
 /** One client of a TCP listener: what the listener needs to drain and stop it. */
 export interface PeerConnection extends DrainablePeer {
@@ -66,8 +64,6 @@ export class TcpListener {
   /** Resolves when the last connection closes during a drain or a stop. */
   readonly #idle = deferred<undefined>();
   #draining = false;
-  /** The forwarded connections that are about to be drained. */
-  readonly #leaving = new Set<Socket>();
   #outage: OutageMode | undefined;
   acceptedConnections = 0;
   refusedConnections = 0;
@@ -142,17 +138,9 @@ export class TcpListener {
   /** Serves a connection that another node accepted and decrypted, and drains it on `LEAVING`. */
   admit(socket: Socket): void {
     this.serve(socket);
-    (socket as EventEmitter).once(LEAVING, () => {
-      if (this.#leaving.add(socket).size === 1) void this.#drainLeaving();
-    });
-  }
-
-  async #drainLeaving(): Promise<void> {
-    const peers = (): (readonly [Socket, PeerConnection])[] =>
-      [...this.peers()].filter(([socket]) => this.#leaving.has(socket));
-    await dismissConsumers(peers, Infinity);
-    for (const [, peer] of peers()) peer.drain();
-    this.#leaving.clear();
+    (socket as EventEmitter).once(LEAVING, (leaving: LeavingConnections) =>
+      leaving.join(socket, () => this.#peers.get(socket)),
+    );
   }
 
   peers(): Iterable<readonly [Socket, PeerConnection]> {
