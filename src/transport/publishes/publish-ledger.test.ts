@@ -1,5 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { ManualClock } from '../../base/clock.js';
+import { ANSWER_HOLD_MS } from './held-answers.js';
 import { PublishLedger, type Refusal, type Removal } from './publish-ledger.js';
 
 const QUOTA: Refusal = { cause: 'storage-quota', isAnswered: true };
@@ -45,15 +47,30 @@ it('lets a client reject a message once it has the answer to its copy', () => {
   expect(check(ledger, 0, 'reject')).toEqual({ mustKeep: true });
 });
 
-it('lets a client acknowledge a message once it knows that its copy can never be stored', async () => {
+it('keeps what is acknowledged right behind a copy that can never be stored, although another message stays unsettled', async () => {
   let isBetweenSlices = true;
+  const clock = new ManualClock();
   const ledger = new PublishLedger(() => isBetweenSlices);
-  ledger.record(true).refuse({ cause: 'too-large', isAnswered: true });
+  ledger.heldAnswers.watch({ clock, unsettled: () => [0] });
+  const copy = ledger.record(true);
+  copy.whenAnswerable('too-large', () => copy.refuse({ cause: 'too-large', isAnswered: true }));
   await nextTurn();
-  const early = check(ledger, 0);
+  const rightBehind = check(ledger, 0);
+  ledger.record(true).accept('stored');
+  const inTheSameRead = check(ledger, 0);
   isBetweenSlices = false;
   await nextTurn();
-  expect([early, check(ledger, 0)]).toEqual([{ mustKeep: true }, { mustKeep: false }]);
+  const later = check(ledger, 0);
+  clock.advance(ANSWER_HOLD_MS);
+  await nextTurn();
+  const results = [rightBehind, inTheSameRead, later, check(ledger, 0)];
+  expect(results.map(({ mustKeep }) => mustKeep)).toEqual([true, true, false, false]);
+});
+
+it('keeps the original if a connector has answered such a copy without asking when it may', () => {
+  const ledger = new PublishLedger(() => false);
+  ledger.record(true).refuse({ cause: 'too-large', isAnswered: true });
+  expect(check(ledger, 0)).toEqual({ mustKeep: true });
 });
 
 it('refuses a publish whose handler throws or rejects, and counts only the first outcome', async () => {

@@ -39,7 +39,7 @@ type OnOutcome = (
 /** What a publish needs from its ledger. */
 interface LedgerParts {
   readonly onOutcome: OnOutcome;
-  readonly heldAnswers: HeldAnswers;
+  readonly holdAnswer: (group: Group, number: number, release: (mustKeep: boolean) => void) => void;
 }
 
 export interface Refusal {
@@ -78,13 +78,16 @@ export class RecordedPublish {
     this.#end(refusal);
   }
 
-  /** Calls `answer`, which refuses the publish and tells its client, as soon as a later acknowledgement can be trusted. See `HeldAnswers`. */
+  /**
+   * Calls `answer`, which refuses the publish and tells its client, as soon as a later acknowledgement can be trusted. See `HeldAnswers`.
+   * Without this call, no acknowledgement is trusted, so the original is kept.
+   */
   whenAnswerable(cause: RefusalCause, answer: () => void): void {
     if (this.#ledger === undefined || REFUSAL_CAUSES[cause] !== 'keeps-until-answered') {
       answer();
       return;
     }
-    this.#ledger.heldAnswers.hold(this.#number, (mustKeep) => {
+    this.#ledger.holdAnswer(this.#group, this.#number, (mustKeep) => {
       this.#mustKeep = mustKeep;
       answer();
     });
@@ -180,23 +183,36 @@ export class PublishLedger {
       this.#lastRefusedByBroker = Math.max(this.#lastRefusedByBroker, number);
     const effect = refusal?.isAnswered === true ? REFUSAL_CAUSES[refusal.cause] : 'keeps';
     if (refusal === undefined || effect === 'left-to-client') this.#close(group, 0);
-    else if (effect === 'keeps-until-answered') {
-      if (mustKeep === undefined) this.#closeAfterInput(group, number);
-      else this.#close(group, mustKeep ? number : 0);
-    } else {
+    else if (effect === 'keeps-until-answered' && mustKeep !== undefined)
+      this.#close(group, mustKeep ? number : 0);
+    else {
       this.#lastRefused = Math.max(this.#lastRefused, number);
       if (!refusal.isAnswered) this.#lastUnanswered = Math.max(this.#lastUnanswered, number);
       this.#close(group, number);
     }
   };
 
-  readonly #parts: LedgerParts = { onOutcome: this.#onOutcome, heldAnswers: this.heldAnswers };
+  readonly #parts: LedgerParts = {
+    onOutcome: this.#onOutcome,
+    holdAnswer: (group, number, release) => {
+      this.#keepWhatFollows(group, number);
+      this.heldAnswers.hold(number, release);
+    },
+  };
 
-  /** Keeps a refused publish open until the input that has already arrived is read. Its client has sent that without knowing the answer. */
-  #closeAfterInput(group: Group, refused: number): void {
+  /**
+   * Once the input that has already arrived is read, makes the removals in it keep their messages. A relay that acknowledges right behind
+   * its copy is then safe, however long it takes over its other messages.
+   */
+  #keepWhatFollows(group: Group, refused: number): void {
     setImmediate(() => {
-      if (this.#isBetweenSlices()) this.#closeAfterInput(group, refused);
-      else this.#close(group, refused);
+      if (this.#isBetweenSlices()) {
+        this.#keepWhatFollows(group, refused);
+        return;
+      }
+      const at = this.#groups.indexOf(group);
+      for (const { waiters } of at < 0 ? [] : this.#groups.slice(at))
+        for (const [i, wake] of waiters.entries()) waiters[i] = (last) => wake(Math.max(last, refused));
     });
   }
 

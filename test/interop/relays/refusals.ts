@@ -1,8 +1,9 @@
 /* Every way in which the broker refuses or holds back a relay's copy. */
-import { expect } from 'vitest';
+import { expect, vi } from 'vitest';
 import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { BrokerError } from '../../../src/core/errors.js';
+import { LocalBroker } from '../../../src/core/local-broker.js';
 import type { MemoryJournal } from '../../../src/journal/memory/index.js';
 import type { RefusalCause } from '../../../src/transport/publishes/refusal-causes.js';
 import type { AmqpClient } from '../../rig/clients/amqp.js';
@@ -174,6 +175,17 @@ export const REFUSALS: readonly Refusal[] = [
     causes: ['invalid-message'],
     isInvalid: true,
     expected: untilAnswered((relay) => isUnsettledAmqp10(relay) || relay.name === 'STOMP, receipts'),
+  },
+  {
+    name: 'a copy that only the core finds invalid',
+    causes: ['invalid-message'],
+    begin() {
+      const error = new BrokerError('invalid-argument', 'The queue cannot store this message');
+      vi.spyOn(LocalBroker.prototype, 'send').mockImplementation(async (messages) =>
+        messages.map(() => ({ ok: false, error })),
+      );
+    },
+    expected: untilAnswered(({ getsAnswers }) => getsAnswers === true),
   },
   {
     name: 'an injected error',

@@ -160,10 +160,12 @@ async function openMqtt(
   const inbox = new Inbox<() => void>(lifetime);
   const write = (packet: Parameters<typeof generate>[0]): void =>
     void client.stream.write(generate(packet, { protocolVersion }));
+  const pings: ((value?: unknown) => void)[] = [];
   // MQTT.js acknowledges a message of version 3.1.1 itself, unless this handler fails.
   client.handleMessage = (_packet, done) => done(new Error('The relay acknowledges this message'));
   client.on('packetreceive', (packet) => {
     if (packet.cmd === 'publish') inbox.add(() => write({ cmd: 'puback', messageId: packet.messageId! }));
+    if (packet.cmd === 'pingresp') pings.shift()?.();
   });
   await connection.subscribe(source);
   let count = 0;
@@ -174,7 +176,11 @@ async function openMqtt(
       const topic = isInvalid ? `${target}/#` : target;
       write({ cmd: 'publish', topic, payload: body, qos: 1, messageId: ++count, dup: false, retain: false });
     },
-    roundTrip: () => connection.roundTrip(),
+    // The answers to all other packets wait behind the answer to a publish.
+    roundTrip() {
+      write({ cmd: 'pingreq' });
+      return new Promise((resolve) => pings.push(resolve));
+    },
   };
 }
 

@@ -53,15 +53,14 @@ export class AmqpChannel implements AckedChannel {
   runningCommit: { loss?: ReplyError } | undefined;
   /** For a link of AMQP 1.0 with filters. */
   selector: Pick<ConsumeRequest, 'selector' | 'selectorSource'> | undefined;
-  readonly #unwatch: (() => void) | undefined;
+  readonly #unwatch: () => void;
 
   constructor(number: number, host: ChannelHost) {
     this.number = number;
     this.host = host;
-    // In AMQP 0-9-1, an invalid publish closes its channel, so no acknowledgement behind it is read.
     this.ledger = host.connectionLedger ?? new PublishLedger(() => false);
     const unsettled = (): readonly number[] => this.acknowledgements.unsettled();
-    this.#unwatch = host.connectionLedger?.heldAnswers.watch({ clock: host.clock, unsettled });
+    this.#unwatch = this.ledger.heldAnswers.watch({ clock: host.clock, unsettled });
   }
 
   /**
@@ -341,7 +340,7 @@ export class AmqpChannel implements AckedChannel {
     this.closed = true;
     this.host.reports?.sendSoon();
     this.acknowledgements.stop();
-    this.#unwatch?.();
+    this.#unwatch();
     this.dropReplyConsumer();
     // Pending confirms are dropped, because the channel is gone.
     this.confirms = undefined;

@@ -213,12 +213,10 @@ export class Batches {
       const isRoutedAgain = isStored && publish.orphans !== undefined;
       if (isRoutedAgain) this.#routeAgain(publish);
       else {
-        publish.recordOutcome();
+        publish.finish();
         if (publish.uncountedDrops > 0) this.#host.events.countDrops('deleted', publish.uncountedDrops);
       }
-      const number = isRoutedAgain ? 0 : publish.number;
-      if (number > 0) channel.confirms?.resolve(number, isStored);
-      if (number > 0 && isStored) {
+      if (!isRoutedAgain && publish.number > 0 && isStored) {
         channel.counts.confirmed++;
         this.#host.vhost.counts.confirmed++;
         channel.host.traffic.publishing.confirmed++;

@@ -59,8 +59,28 @@ export class PendingPublish {
     this.#refusal = { cause, isAnswered: false };
   }
 
-  /** Gives the ledger its outcome. If only some of its queues are full, it counts as stored, because repeating it would flood the others. */
-  recordOutcome(): void {
+  /** Gives the ledger its outcome, and its channel the confirm. The caller flushes the confirms, unless this one has to wait. */
+  finish(): void {
+    const refusal = this.#refusal;
+    if (refusal?.isAnswered !== true) {
+      this.#answer();
+      return;
+    }
+    this.recorded.whenAnswerable(refusal.cause, () => {
+      this.#answer();
+      this.channel.confirms?.flush();
+      this.channel.host.flushSoon();
+    });
+  }
+
+  #answer(): void {
+    const { channel, number } = this;
+    this.#recordOutcome();
+    if (number > 0 && !channel.closed) channel.confirms?.resolve(number, this.isStored);
+  }
+
+  /** If only some of its queues are full, it counts as stored, because repeating it would flood the others. */
+  #recordOutcome(): void {
     const { recorded, queues, orphans, reached, content } = this;
     const copies = queues.length - (orphans?.length ?? 0) - this.#fullQueues + (reached?.length ?? 0);
     const isReported = recorded.expectsAnswer || recorded.isRefusalFatal;

@@ -8,6 +8,7 @@ import { LinkEndpoint } from './link.js';
 import type { SessionTraffic } from './session-traffic.js';
 import { discardTransfer, LINK_ENDED, next } from './shared.js';
 import type { RecordedPublish } from '../../publishes/publish-ledger.js';
+import type { RefusalCause } from '../../publishes/refusal-causes.js';
 
 const DEFAULT_WINDOW = 1000;
 /** What is kept of a message that is too large, for its trace. */
@@ -39,6 +40,11 @@ class Delivery implements IncomingDelivery {
     this.#link = undefined;
     link?.onSettled(this, state);
   }
+}
+
+/** For a message whose dialect has recorded no cause of its own. */
+function causeOfRejection({ isTooLarge }: Delivery): RefusalCause {
+  return isTooLarge ? 'too-large' : 'invalid-message';
 }
 
 /** A link on which the client sends: it grants credit and puts messages together. */
@@ -111,6 +117,11 @@ export class IncomingEndpoint extends LinkEndpoint implements IncomingLink {
 
   /** For `Delivery`. */
   onSettled(delivery: Delivery, state: DeliveryState): void {
+    if (state.kind !== 'rejected' || delivery.isSettled) this.#answer(delivery, state);
+    else delivery.recorded.whenAnswerable(causeOfRejection(delivery), () => this.#answer(delivery, state));
+  }
+
+  #answer(delivery: Delivery, state: DeliveryState): void {
     const { connection, channel } = this.session;
     this.#endPart(delivery, state);
     if (!delivery.isSettled && !this.isEnded) connection.output.settle(channel, true, delivery.id, state);
@@ -133,14 +144,11 @@ export class IncomingEndpoint extends LinkEndpoint implements IncomingLink {
 
   /** Every message ends here, and so gets an outcome in the connection's ledger and in its transaction. */
   #endPart(delivery: Delivery, answer: DeliveryState): void {
-    const { recorded, isSettled, isTooLarge } = delivery;
+    const { recorded, isSettled } = delivery;
     if (delivery.state?.kind === 'transactional') recorded.accept('in-transaction');
     else if (answer.kind === 'accepted') recorded.accept('stored');
     else if (answer.kind !== 'rejected') recorded.refuse(LINK_ENDED);
-    else {
-      const isAnswered = !isSettled && !this.isEnded;
-      recorded.refuse({ cause: isTooLarge ? 'too-large' : 'invalid-message', isAnswered });
-    }
+    else recorded.refuse({ cause: causeOfRejection(delivery), isAnswered: !isSettled && !this.isEnded });
     if (delivery.state !== undefined) this.session.transactionParts.end(delivery.state, delivery, answer);
   }
 
@@ -186,8 +194,7 @@ export class IncomingEndpoint extends LinkEndpoint implements IncomingLink {
       this.#deliver(delivery, EMPTY, ({ state }) => {
         const error = handler.tooLarge?.(delivery.sizeBytes, bytesMax, beginning);
         const outcome = { kind: 'rejected', error } as const;
-        if (state?.kind === 'transactional') delivery.settle({ ...state, outcome });
-        else delivery.recorded.whenAnswerable('too-large', () => delivery.settle(outcome));
+        delivery.settle(state?.kind === 'transactional' ? { ...state, outcome } : outcome);
       });
   }
 
