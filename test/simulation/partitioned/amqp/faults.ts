@@ -91,10 +91,20 @@ export class Faults {
       await Promise.all([first, second, election]);
       await world.recovered();
       if (this.#struck.size === 0) continue;
-      await calls.pause(AFTERMATH_MS);
+      await this.#awaitAftermath();
       for (const { member } of world.hosts)
         if (this.#struck.has(member.process)) this.#mark(member.process, world.time.now);
       this.#struck.clear();
+    }
+  }
+
+  /** A node that has just returned can look healthy, and be fenced a moment later. The recovery begins again then. */
+  async #awaitAftermath(): Promise<void> {
+    const world = this.#world;
+    for (;;) {
+      await world.calls.pause(AFTERMATH_MS);
+      if (world.unhealthy() === undefined) return;
+      await world.recovered();
     }
   }
 
