@@ -51,6 +51,7 @@ interface ElectionRules {
  * controller, and a leader stays until it stops or is fenced. A replica that fails before it serves is replaced by a new one.
  */
 export class ControllerElection {
+  readonly #host = hostname();
   readonly #isGateway: boolean;
   readonly #mayLead: () => boolean;
   readonly #isChecked: () => boolean;
@@ -122,9 +123,9 @@ export class ControllerElection {
   /** What this node tells the other members. See `ControllerReport`. */
   about(): MemberAbout {
     const epoch = this.leadership?.epoch ?? 0;
-    if (this.leadership?.held === true) return { host: hostname(), role: 'owner', epoch, lag: 0 };
+    if (this.leadership?.held === true) return { host: this.#host, role: 'owner', epoch, lag: 0 };
     const role = (this.#isGateway || !this.#mayLead()) && !this.#isCancelled ? 'gateway' : this.phase;
-    return { host: hostname(), role, epoch, lag: this.#replica?.lag ?? 0 };
+    return { host: this.#host, role, epoch, lag: this.#replica?.lag ?? 0 };
   }
 
   start(parts: ElectionParts): void {

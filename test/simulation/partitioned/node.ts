@@ -145,7 +145,7 @@ export class PartitionedProcess extends BaseProcess {
         openBroker: (request) => joined.open(request),
         lead: (opened) => {
           joined.leadController(opened);
-          this.#world.catalogs.lead(joined.access.catalog);
+          this.#world.catalogs?.lead(joined.access.catalog);
           if (this.#world.connectorsOf === undefined) joined.lead();
         },
       });

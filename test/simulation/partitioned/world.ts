@@ -50,7 +50,8 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
   readonly largeBytes = this.random.chance(0.3) ? 0 : Infinity;
   /** Small, so that faults and changes happen in the middle of a copy. */
   readonly catalogSliceEntries = 2 + this.random.below(20);
-  readonly catalogs = new Catalogs();
+  /** Undefined in the simulations that do not compare catalogs. */
+  readonly catalogs: Catalogs | undefined = new Catalogs();
   readonly ledger = new Ledger();
   readonly calls = new Calls(this);
   /** The queues whose messages the ledger tracks. */
@@ -72,7 +73,7 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
   }
 
   get members(): readonly Member[] {
-    return this.machines.flatMap(({ process }) => process?.member ?? []);
+    return this.machines.map(({ process }) => process?.member).filter((member) => member !== undefined);
   }
 
   /** Runs the faults, the recovery and the final checks. Rejects with the first violation. */
@@ -143,7 +144,7 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
 
   protected checkMember(member: Member): void {
     this.#changes.check(member);
-    this.catalogs.check(member);
+    this.catalogs?.check(member);
   }
 
   /** Calls that are in flight when a leadership ends are too rare to leave to chance. */

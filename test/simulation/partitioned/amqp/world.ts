@@ -54,6 +54,7 @@ export class AmqpWorld extends PartitionedWorld {
   /** Whether the nodes follow RabbitMQ 4.2. */
   readonly hasVersion = this.seed % 11 < 4;
   override readonly witness = new SimulatedBucket(this.time);
+  override readonly catalogs = undefined;
   readonly messages = new Ledger(this);
   readonly clients = new Clients(this);
   readonly faults = new Faults(this);

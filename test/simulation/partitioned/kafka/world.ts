@@ -28,6 +28,7 @@ const POLL_MS = 25;
 
 /** Runs Kafka's coordinators on every node, and moves their records out of the catalog while clients commit and everything goes wrong. */
 export class KafkaWorld extends PartitionedWorld implements Cluster {
+  override readonly catalogs = undefined;
   readonly clients = new Clients(this);
   readonly #running = new Map<Member, PartitionedCoordinators>();
   /** The coordinators of the set-up, which write to the catalog as those of 0.4.0 did. */

@@ -2,7 +2,7 @@
 import '../../../../../src/connectors/gcp/registry/catalog.js';
 import '../../../../../src/connectors/kafka/partitioned/coordinators.js';
 import '../../../../../src/connectors/kafka/protocol.js';
-import type { Coordinator } from '../../../../../src/cluster/contract.js';
+import type { Member } from '../../../../../src/cluster/contract.js';
 import { SimulatedBucket } from '../../../../support/simulated/bucket.js';
 import { Disasters } from '../../../disasters.js';
 import { Violation } from '../../../history.js';
@@ -33,6 +33,7 @@ export class ShareWorld extends PartitionedWorld {
   readonly deliveryLimit = 2 + this.random.below(2);
   readonly hasDeadLetters = this.random.chance(0.6);
   override readonly witness = new SimulatedBucket(this.time);
+  override readonly catalogs = undefined;
   readonly shares = new ShareLedger(this);
   topicId = '';
   /** When a machine's wall clock last jumped, which can end locks early. */
@@ -41,8 +42,8 @@ export class ShareWorld extends PartitionedWorld {
   isOver = false;
   readonly #config = configOf(shareSettings(this.deliveryLimit, this.hasDeadLetters));
   readonly #runtime = new VirtualRuntime(this.time, this.random);
-  /** The members of the cluster that have not ended. */
-  readonly #hosts = new Map<ConnectorHost, Coordinator>();
+  /** The members of the cluster that have not ended, each with the members that it sees. */
+  readonly #hosts = new Map<ConnectorHost, readonly Member[]>();
   readonly #connections: Connection[] = [];
   #wallOffsetsMs = 0;
 
@@ -75,7 +76,10 @@ export class ShareWorld extends PartitionedWorld {
 
   override connectorsOf(parts: MemberParts): ConnectorHost {
     const host = new ConnectorHost(this, parts, this.#config);
-    this.#hosts.set(host, parts.coordinator);
+    this.#hosts.set(host, parts.coordinator.members());
+    parts.coordinator.watchMembers((members) => {
+      if (this.#hosts.has(host)) this.#hosts.set(host, members);
+    });
     return host;
   }
 
@@ -107,10 +111,9 @@ export class ShareWorld extends PartitionedWorld {
     const wallOffsetsMs = this.machines.reduce((sum, { faults }) => sum + faults.wallOffsetMs, 0);
     if (wallOffsetsMs !== this.#wallOffsetsMs) this.clockJumpedAt = now;
     this.#wallOffsetsMs = wallOffsetsMs;
-    for (const [host, coordinator] of this.#hosts) {
+    for (const [host, members] of this.#hosts) {
       if (!host.isAlive || host.isStopping) host.troubledUntil = Infinity;
       if (!host.isAlive) this.#bury(host);
-      const members = coordinator.members();
       for (const other of this.#hosts.keys())
         if (other !== host && !members.some(({ id }) => id === other.id))
           other.troubledUntil = Math.max(other.troubledUntil, now + POLL_MS);
