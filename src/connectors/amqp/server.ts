@@ -145,7 +145,12 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
       openSender: cluster?.openSender,
     };
     const shovels = new RunningShovels(services, cluster?.shovels);
-    this.#shared = { ...services, shovels, remoteStats: cluster?.stats };
+    this.#shared = {
+      ...services,
+      shovels,
+      remoteStats: cluster?.stats,
+      requireListed: cluster?.requireListed,
+    };
     this.hooks = amqpHooks(topology);
     this.shared = { amqp: this.#shared, loadManagement: () => this.#loadManagement() };
   }

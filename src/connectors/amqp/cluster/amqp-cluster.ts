@@ -36,6 +36,8 @@ export type ClusterParts = TopologyParts &
   ReportsParts &
   Pick<ConnectionContext, 'config' | 'events' | 'log' | 'placement'>;
 
+const cutOff = (): ReplyError => new ReplyError(320, 'this node was cut off from its cluster');
+
 /** Builds, starts and stops the parts that join this node's AMQP connector to the others. See README.md. */
 export class AmqpCluster {
   readonly topology: Topology;
@@ -58,6 +60,7 @@ export class AmqpCluster {
   readonly #stops: (() => void)[];
   #controller: LeaderCall<ControllerCall, undefined> | undefined;
   #swept = Promise.resolve();
+  #wasUnlisted = false;
 
   constructor(parts: ClusterParts, peers: ConnectorPeers) {
     const { broker, clock, config, events, limits, log, placement } = parts;
@@ -102,6 +105,11 @@ export class AmqpCluster {
   get servesHere(): boolean {
     return this.#nodes.isListed && this.#parts.bridgeQueue === undefined;
   }
+
+  /** Refuses a connection that was still in its handshake when this node closed the others. Its exclusive queues would be deleted too. */
+  readonly requireListed = (): void => {
+    if (this.#wasUnlisted && !this.#nodes.isListed) throw cutOff();
+  };
 
   start(context: AdminContext, delays: DelayQueues, loadApi: () => Promise<Api>): void {
     const { topology } = this;
@@ -157,14 +165,16 @@ export class AmqpCluster {
       const gone = before.filter((node) => !nodes.listed.includes(node));
       before = nodes.listed;
       if (gone.length > 0 && this.#membership.isLeading) this.#cleanUp();
-      if (!gone.includes(nodes.self) || connections.size === 0) return;
+      if (!gone.includes(nodes.self)) return;
+      this.#wasUnlisted = true;
+      if (connections.size === 0) return;
       // This node loses its exclusive queues, so its clients must reconnect.
       log.warn('Closing the AMQP and STOMP connections, because this node was cut off from its cluster', {
         connections: connections.size,
       });
       for (const connection of connections.values()) {
         noteInterrupted(connection.memory);
-        connection.closeConnection(new ReplyError(320, 'this node was cut off from its cluster'), undefined);
+        connection.closeConnection(cutOff(), undefined);
       }
     });
   }

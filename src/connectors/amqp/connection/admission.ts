@@ -8,11 +8,12 @@ import { AMQP_POINTS } from '../strict-points.js';
 
 /** Lets a user who has logged in open a virtual host. Throws 530 without the permission, and at a limit on connections. */
 export function admitToVhost(
-  { access, clients, limits, strict, topology }: ConnectionContext,
+  { access, clients, limits, requireListed, strict, topology }: ConnectionContext,
   identity: Identity,
   name: string,
   socket: Socket,
 ): Vhost {
+  requireListed?.();
   if (!access.mayOpen(identity, name))
     throw new ReplyError(530, `access to vhost '${name}' refused for user '${identity.user}'`);
   const isNew = name !== '/' && topology.vhosts.known(name) === undefined;

@@ -32,6 +32,8 @@ export interface ConnectionContext extends SessionServices {
   readonly counters: AmqpCounters;
   /** The open connections, by id. */
   readonly connections: Map<number, OpenConnection>;
+  /** Only for clients' connections in a cluster. Throws 320 while this node is off the list of those that may have clients. */
+  readonly requireListed?: (() => void) | undefined;
   readonly nextConnectionId: () => number;
   /** Tracks work that may continue after its socket has closed. */
   readonly supervise: (work: Promise<void>) => void;
