@@ -22,3 +22,24 @@ it('warns of a missing dead-letter router only after the connectors have had tim
   });
   await broker.close();
 });
+
+it('trims the same message again if its dead letter could not be moved, and no newer one in its place', async () => {
+  const clock = new ManualClock();
+  const broker = await openBroker({ journal: createMemoryJournal(), clock, log: silentLog });
+  const [channel, dead] = ['bounded', 'dead'] as ChannelName[];
+  const deadLetter = { target: { route: 'late:x' }, reasons: ['overflow'] } as const;
+  await broker.change([
+    { do: 'create-queue', channel, settings: { maxLength: 2, overflow: 'drop-head', deadLetter } },
+    { do: 'create-queue', channel: dead, settings: {} },
+  ]);
+  await broker.send(['1', '2', '3'].map((body) => ({ channel, body: Buffer.from(body) })));
+  broker.registerRouter('late', () => [{ channel: dead }]);
+  clock.advance(5_000);
+  await vi.waitUntil(() => broker.queueStats(dead)?.ready === 1);
+  const bodiesIn = async (one: ChannelName) =>
+    (await broker.receive({ channel: one, max: 10, waitMs: 0, dispatchMode: { kind: 'auto' } })).map(({ message }) =>
+      Buffer.from(message.body).toString(),
+    );
+  expect([await bodiesIn(channel), await bodiesIn(dead)]).toEqual([['2', '3'], ['1']]);
+  await broker.close();
+});

@@ -301,10 +301,15 @@ export class DeadLetters {
 
   /** Keeps a picked message that cannot be moved now in its queue, hidden until the retry. */
   #keep(queue: Queue, slot: number): void {
-    if (queue.deleted) this.#core.queues.discardPicked(slot);
-    else if (!this.#held.holdAgain(queue, slot))
-      this.#core.queues.putDelayed(queue, slot, afterJump(this.#core.clock) + RETRY_MS);
-    this.#core.scheduler.poke();
+    const { queues, clock, scheduler } = this.#core;
+    if (queue.deleted) queues.discardPicked(slot);
+    else if (!this.#held.holdAgain(queue, slot)) {
+      const until = afterJump(clock) + RETRY_MS;
+      // At the tail, it would outlive newer messages that a length limit then drops in its place.
+      if (this.pastLife(slot, clock.now())) queues.putDelayed(queue, slot, until);
+      else queues.hideUntilRetry(queue, slot, until);
+    }
+    scheduler.poke();
   }
 
   #dropWithoutTarget(queue: Queue, slot: number, reason: DeadLetterReason): void {

@@ -48,11 +48,7 @@ export class UnreadableBodies {
       const queue = store.byId.get(store.table.queue(slot));
       if (queue === undefined) store.discardPicked(slot);
       else if (queue.isOrdered) ordered.push(slot);
-      else {
-        store.putDelayed(queue, slot, until);
-        // Otherwise this would count as the sender's delay, after which a message goes to the tail.
-        if (!store.wasOut(slot)) store.table.extrasOf(slot).delayedTo = 0;
-      }
+      else store.hideUntilRetry(queue, slot, until);
     }
     if (ordered.length > 0) {
       // They stay picked, which blocks their group so that no later message overtakes them.

@@ -91,7 +91,7 @@ export class Sweeper {
     else if (state === State.delayed) {
       if (store.wasOut(slot)) store.endDelay(queue, slot);
       else if (store.table.extrasOf(slot).delayedTo === 0) {
-        // It was picked for a receiver, and only set aside because it could not be read.
+        // It was only hidden because it could not be read or dead-lettered. See `QueueStore.hideUntilRetry`.
         offer(store, queue.groupedQueue, slot);
         store.endDelay(queue, slot);
       } else this.#join(queue, slot);

@@ -552,6 +552,12 @@ export class QueueStore {
     this.#unpick(queue);
   }
 
+  /** Like `putDelayed`, but the message returns to its place. After its sender's delay, it would go to the tail. */
+  hideUntilRetry(queue: Queue, slot: number, until: number): void {
+    this.putDelayed(queue, slot, until);
+    if (!this.wasOut(slot) && !this.isParked(slot)) this.table.extrasOf(slot).delayedTo = 0;
+  }
+
   /** Frees a picked slot whose queue was deleted meanwhile. */
   discardPicked(slot: number): void {
     if (this.table.state(slot) === State.picked) this.#release(slot);
