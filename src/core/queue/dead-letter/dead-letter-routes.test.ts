@@ -37,8 +37,8 @@ it('trims the same message again if its dead letter could not be moved, and no n
   clock.advance(5_000);
   await vi.waitUntil(() => broker.queueStats(dead)?.ready === 1);
   const bodiesIn = async (one: ChannelName) =>
-    (await broker.receive({ channel: one, max: 10, waitMs: 0, dispatchMode: { kind: 'auto' } })).map(({ message }) =>
-      Buffer.from(message.body).toString(),
+    (await broker.receive({ channel: one, max: 10, waitMs: 0, dispatchMode: { kind: 'auto' } })).map(
+      ({ message }) => Buffer.from(message.body).toString(),
     );
   expect([await bodiesIn(channel), await bodiesIn(dead)]).toEqual([['2', '3'], ['1']]);
   await broker.close();

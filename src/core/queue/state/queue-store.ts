@@ -17,9 +17,10 @@ import type { GroupedQueue, Queue } from './grouped-queue.js';
 import { deathOf, HeldDeadLetters, isHeld } from '../dead-letter/held-dead-letters.js';
 import { MessageTable, State } from './message-table.js';
 import { offer } from './offers.js';
+import { boundDelay, raiseDelays, raisedDelayEnd } from './ordered-delays.js';
 import { REQUEUED_LEVEL } from './priority-levels.js';
 import { TrackedMessages } from '../reports/tracked-messages.js';
-import { slotsOf, type SlotList } from './slot-list.js';
+import type { SlotList } from './slot-list.js';
 import type { QueueSettings } from '../../queue-types.js';
 import type { OnViolation } from '../../ports/invariants.js';
 
@@ -90,7 +91,7 @@ export class QueueStore {
     this.directory.setSettings(groupedQueue, settings);
     const hasOtherFronts =
       expiry !== undefined && (groupedQueue.expiry !== expiry || settings.ordering?.normal !== normal);
-    if (isDelayRaised) this.#raiseDelays(groupedQueue);
+    if (isDelayRaised) raiseDelays(this, groupedQueue);
     // A lowered length limit also applies to existing messages.
     for (const member of groupedQueue.members) this.#noteGrown(member);
     // Check retention soon, whatever the previous period was.
@@ -100,42 +101,8 @@ export class QueueStore {
     if (settings.orderedDelayMsMax === undefined) return;
     for (let slot = groupedQueue.delayed.head, next = -1; slot >= 0; slot = next) {
       next = this.table.next(slot);
-      this.#boundDelay(this.queueOf(slot), slot);
+      boundDelay(this, this.queueOf(slot), slot);
     }
-  }
-
-  #raiseDelays(groupedQueue: GroupedQueue): void {
-    const { table } = this;
-    const { orderedDelayRaisedAt = 0, orderedDelayMsMax = 0 } = groupedQueue.settings;
-    const slots = [...slotsOf(table, groupedQueue.delayed)];
-    for (const list of [...groupedQueue.members].flatMap(({ lists }) => lists)) {
-      for (let slot = list.head; slot >= 0; slot = table.next(slot))
-        if (table.enqueuedAt(slot) + orderedDelayMsMax > orderedDelayRaisedAt) slots.push(slot);
-    }
-    for (const slot of slots) {
-      const queue = this.queueOf(slot);
-      if (!queue.isOrdered || this.wasOut(slot)) continue;
-      this.pick(queue, slot);
-      this.putDelayed(queue, slot, this.#raisedDelayEnd(queue, slot));
-    }
-  }
-
-  /** See `QueueSettings.orderedDelayRaisedAt`. A later message waits as long as the last of those, which it must not overtake. */
-  #raisedDelayEnd({ groupedQueue }: Queue, slot: number): number {
-    const { orderedDelayRaisedAt = 0, orderedDelayMsMax = 0 } = groupedQueue.settings;
-    const enqueuedAt = this.table.enqueuedAt(slot);
-    const ownEnd = this.table.extras.get(slot)?.delayedTo ?? 0;
-    return Math.max(Math.min(enqueuedAt, orderedDelayRaisedAt) + orderedDelayMsMax, enqueuedAt, ownEnd);
-  }
-
-  #boundDelay(queue: Queue, slot: number): void {
-    const most = queue.groupedQueue.settings.orderedDelayMsMax;
-    if (most === undefined || !queue.isOrdered || this.wasOut(slot)) return;
-    const extras = this.table.extrasOf(slot);
-    extras.delayedTo = Math.min(extras.delayedTo, this.table.enqueuedAt(slot) + most);
-    // End the delay now, not by timer: the group's next message may become ready in this tick.
-    if (most === 0) this.endDelay(queue, slot);
-    else this.deadlines.set(slot, extras.delayedTo);
   }
 
   #armLives(groupedQueue: GroupedQueue): void {
@@ -293,11 +260,11 @@ export class QueueStore {
     const followsRaise =
       queue.delayedCount > 0 && queue.groupedQueue.settings.orderedDelayRaisedAt !== undefined;
     if (followsRaise && queue.isOrdered && !this.wasOut(slot))
-      this.table.extrasOf(slot).delayedTo = this.#raisedDelayEnd(queue, slot);
+      this.table.extrasOf(slot).delayedTo = raisedDelayEnd(this, queue, slot);
     const delayedTo = this.table.extras.size > 0 ? (this.table.extras.get(slot)?.delayedTo ?? 0) : 0;
     if (delayedTo > 0) {
       this.#delay(queue, slot, delayedTo);
-      this.#boundDelay(queue, slot);
+      boundDelay(this, queue, slot);
       return;
     }
     this.#makeReady(queue, slot);
