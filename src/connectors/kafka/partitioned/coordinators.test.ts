@@ -56,6 +56,31 @@ async function start() {
   return { broker, placement, topic, groups, transactions, calls, producer, commitOf, offset, advance };
 }
 
+it("does not let a replaced coordinator end the producer's next transaction", async () => {
+  const { broker, placement, transactions, producer } = await start();
+  const { producerId, producerEpoch } = producer;
+  const channel = channelOf('a', 0);
+  await transactions.addPartitions({ ...producer, topics: [{ topic: 'a', partitions: [0] }] });
+  const describeLog = broker.batches.describe.bind(broker.batches);
+  // While the coordinator asks where the open records start, its successor ends the transaction, and the producer begins another.
+  vi.spyOn(broker.batches, 'describe').mockImplementationOnce(async (request) => {
+    const store = placement.state.storeOf(placement.partitionOf({ key: producer.transactionalId }))!;
+    vi.spyOn(store, 'isHeld', 'get').mockReturnValue(false);
+    const batch = {
+      channel,
+      body: Buffer.from('next'),
+      count: 1,
+      maxTime: 0,
+      firstSequence: 0,
+      clientId: '',
+    };
+    await broker.batches.append({ ...batch, kind: 'transactional', producerId, producerEpoch });
+    return describeLog(request);
+  });
+  await transactions.end({ ...producer, commits: true }).catch(() => undefined);
+  expect((await describeLog({ channel, producerId })).producers).toMatchObject([{ transactionStart: 0 }]);
+});
+
 describe('a transaction whose group is in another partition', () => {
   it('keeps the offset unstable while it is open, and yields to a commit that was sent later', async () => {
     const { groups, transactions, producer, commitOf, offset, advance } = await start();

@@ -92,6 +92,7 @@ export class LedPartition {
     return {
       announceOffsets: (request) => calls.byKey(request.groupId, 'announceOffsets', request),
       settleOffsets: (commit) => calls.byKey(commit.groupId, 'settleOffsets', commit),
+      isLeader: () => this.store.isHeld,
       searches: (key) => placement.partitionOf({ key }) === partition,
       async referToOwner(records) {
         const transactionalId = await calls.idOfProducer(records.producerId);

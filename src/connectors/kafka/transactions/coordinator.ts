@@ -2,13 +2,14 @@ import { expiryTime } from '../../../base/expiry.js';
 import { realTime, type Clock, type Timer } from '../../../base/clock.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
+import { notLeader } from '../../../core/ports/leadership.js';
 import type { RegistryView } from '../../../core/registry/types.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import type { KafkaConfig } from '../config.js';
 import type { GroupCoordinator } from '../groups/coordinator.js';
-import type { NewOffset } from '../groups/offsets.js';
+import type { NewOffset, TopicPartition } from '../groups/offsets.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
-import { markerTargets, writeMarkers, type PartitionLogs } from './markers.js';
+import { markerTargets, writeMarkers, type MarkerTarget, type PartitionLogs } from './markers.js';
 import { abortOrphans } from './orphans.js';
 import {
   findTransaction,
@@ -128,6 +129,14 @@ export class TransactionCoordinator {
       );
   }
 
+  /** Rejects if this coordinator may have been replaced before the partitions answered. They could then name the producer's next transaction. */
+  async markerTargets(places: readonly TopicPartition[], producer: Producer): Promise<MarkerTarget[]> {
+    const { ownBroker, others } = this.context;
+    const targets = await markerTargets(ownBroker, places, producer);
+    if (others?.isLeader() === false) throw notLeader();
+    return targets;
+  }
+
   /** Like the next two methods, it must be called in the id's turn. */
   async save(id: string, transaction: Transaction): Promise<void> {
     const value = { ...transaction, updatedAt: this.clock.now() };
@@ -189,7 +198,7 @@ export class TransactionCoordinator {
     );
     const partitions = await writeMarkers(
       ownBroker,
-      await markerTargets(ownBroker, places, transaction),
+      await this.markerTargets(places, transaction),
       outcome,
       this.context.clock.now(),
     );

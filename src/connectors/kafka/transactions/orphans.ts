@@ -4,7 +4,7 @@ import { nextTurn } from '../../../base/turn.js';
 import type { TopicPartition } from '../groups/offsets.js';
 import { allTopics } from '../topics/topics.js';
 import type { TransactionCoordinator } from './coordinator.js';
-import { markerTargets, producersOf, writeMarkers } from './markers.js';
+import { producersOf, writeMarkers } from './markers.js';
 import { isWritingTo, transactionalIdOf, type Transaction } from './transaction.js';
 
 const PARTITIONS_PER_TURN = 64;
@@ -48,7 +48,7 @@ export function abortIfOrphaned(coordinator: TransactionCoordinator, records: Op
     const owner =
       transaction?.producerId === producerId && isWritingTo(transaction, records) ? transaction : undefined;
     if (owner !== undefined && lateOffset === undefined) return false;
-    const [target] = await markerTargets(ownBroker, [records], { producerId, producerEpoch: 0 });
+    const [target] = await coordinator.markerTargets([records], { producerId, producerEpoch: 0 });
     if (target === undefined || target.firstOffset < 0 || target.firstOffset > (lateOffset ?? Infinity))
       return false;
     if (owner !== undefined && transactionalId !== undefined) {

@@ -16,6 +16,8 @@ export interface OtherPartitions {
   announceOffsets(request: TransactionCommit & Membership): Promise<GroupCommit>;
   /** Commits the offsets, of which an abort has none, and makes the group's offsets stable again. It may be repeated. */
   settleOffsets(commit: TransactionCommit): Promise<void>;
+  /** False if another node may have become this partition's coordinator. */
+  isLeader(): boolean;
   /** Whether this coordinator is the one that searches the topic for orphaned records. */
   searches(topic: string): boolean;
   /** Has the producer's coordinator look at its open records. False if it has none. */
