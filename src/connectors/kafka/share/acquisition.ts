@@ -105,7 +105,7 @@ export class Acquisition {
     const { clock } = connection.context;
     const { fetches, groupId } = this.#session;
     const acquired = this.#all.filter(({ ranges }) => ranges.length > 0);
-    fetches.end(this.#fetch);
+    shared.shares.sessions.endFetch(this.#session, this.#fetch);
     if (acquired.length === 0) return true;
     if (!isAnswered || this.#isOver || clock.now() >= this.#locksEndAt) {
       for (const source of acquired) this.#takeBack(source);

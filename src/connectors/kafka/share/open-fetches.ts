@@ -2,7 +2,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import type { WindowRelease } from '../../../core/window-types.js';
 
 /** A member that keeps replacing its session leaves one with each. */
-const ABANDONED_FETCHES_MAX = 100;
+export const ABANDONED_FETCHES_MAX = 100;
 
 interface OpenFetch {
   /** `unsent` while its response is prepared. `unconfirmed` after a response that the member may have given up waiting for. */

@@ -7,7 +7,7 @@ import { GROUP_LIMITS } from '../groups/limits.js';
 import type { Connection } from '../session/connection.js';
 import { mapInSlices } from '../session/lists.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
-import { OpenFetches } from './open-fetches.js';
+import { ABANDONED_FETCHES_MAX, OpenFetches } from './open-fetches.js';
 import { causeOfClose } from '../../../transport/net/close-cause.js';
 import { NO_OUTPUT, type OutputPosition } from '../../../base/memory/output-progress.js';
 
@@ -50,6 +50,8 @@ export class ShareSessions {
   readonly #node: string | undefined;
   readonly #byName = new Map<string, ShareSession>();
   readonly #byConnection = new WeakMap<Connection, Set<ShareSession>>();
+  /** By member: its fetches that are still running. A leader may lease records for one after its session has been closed. */
+  readonly #running = new Map<string, Set<number>>();
   #lastFetch = 0;
 
   constructor(ownBroker: Broker, node: string | undefined) {
@@ -115,10 +117,20 @@ export class ShareSessions {
     throw limitReached();
   }
 
-  /** Returns the number of a new fetch, whose records count as unsent until `session.fetches` is told otherwise. */
+  /** Returns the number of a new fetch, whose records count as unsent until `endFetch`. */
   beginFetch(session: ShareSession): number {
     session.fetches.begin(++this.#lastFetch);
+    const key = keyOf(session);
+    this.#running.set(key, (this.#running.get(key) ?? new Set<number>()).add(this.#lastFetch));
     return this.#lastFetch;
+  }
+
+  endFetch(session: ShareSession, fetch: number): void {
+    session.fetches.end(fetch);
+    const key = keyOf(session);
+    const running = this.#running.get(key);
+    running?.delete(fetch);
+    if (running?.size === 0) this.#running.delete(key);
   }
 
   /** Releases what the member has acquired through this node so far. Never rejects. */
@@ -126,7 +138,15 @@ export class ShareSessions {
     if (!this.isOpen(session)) return;
     const { connection, partitions, fetches, position } = session;
     const cause = connection.isDraining ? 'interrupted' : causeOfClose(holderOf(connection.socket), position);
-    const release = { fetches: fetches.ends(), rest: { upTo: this.#lastFetch, end: { cause } } } as const;
+    const own = fetches.ends();
+    const earlier = [...(this.#running.get(keyOf(session)) ?? [])]
+      .slice(-ABANDONED_FETCHES_MAX)
+      .filter((fetch) => !own.some((one) => one.fetch === fetch))
+      .map((fetch) => ({ fetch, end: { cause: 'unsent' } }) as const);
+    const release = {
+      fetches: [...own, ...earlier],
+      rest: { upTo: this.#lastFetch, end: { cause } },
+    } as const;
     const logs = [...partitions.values()].flatMap(({ log }) => log ?? []);
     this.#forget(session);
     await this.#settle(session, logs, release);
