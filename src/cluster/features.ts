@@ -15,6 +15,8 @@ const NODE_FEATURES = [
   'inspect',
   // A call and a service.
   'reclaim',
+  // A service, and the time of a call's arrival (`Ask.arrived`).
+  'arrived-calls',
   // Services between nodes.
   'catalog.resume',
   'clock',

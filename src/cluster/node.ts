@@ -34,6 +34,8 @@ import { servePartitions } from './remote/partition-server.js';
 import { Reclaims } from './facade/reclaims.js';
 import { leaderWaitMs } from './held-calls.js';
 import { HolderChecks } from './holder-checks.js';
+import { CallChecks } from './facade/call-checks.js';
+import { deferred, type Deferred } from '../base/deferred.js';
 
 /** How often, in one node lease, a node checks the assignment of partitions and its catalog lease. */
 const POLLS_PER_LEASE = 20;
@@ -108,6 +110,9 @@ export class ClusterNode {
   readonly #heldNames: HeldNames;
   readonly #routes: Routes;
   readonly #reclaims: Reclaims;
+  readonly #callChecks: CallChecks;
+  /** Resolves for each open broker when this node begins to serve it. */
+  readonly #served = new WeakMap<OpenBroker, Deferred<OwnPartition>>();
   readonly #balancer: Balancer;
   readonly #live: Live;
   readonly #extensions: Extensions = { translators: new Map(), routers: new Map(), fanOuts: new Map() };
@@ -169,7 +174,8 @@ export class ClusterNode {
       messageClock: parts.clock,
       placement: () => this.placement,
     });
-    const { holdings, consumers } = this.broker;
+    const { holdings, consumers, arrived } = this.broker;
+    this.#callChecks = new CallChecks({ ...shared, links, arrived });
     this.#reclaims = new Reclaims({ ...shared, links, routes, holdings, consumers });
     this.placement = new ClusterPlacement({
       ...shared,
@@ -232,6 +238,7 @@ export class ClusterNode {
     const { partition, ...options } = request;
     const peerPartitions = this.#peerPartitionsOf(partition);
     const own = log.child({ partition });
+    const served = deferred<OwnPartition>();
     const broker = await open({
       ...options,
       clock,
@@ -244,9 +251,11 @@ export class ClusterNode {
       peerPartitions,
       catalog: this.broker,
       inheritsLeases: true,
+      arrivedCallsAnswered: () => served.promise.then(({ expiryRounds }) => expiryRounds.next()),
       afterReplay: partition === CONTROLLER ? (state) => this.access.prepareToLead(state) : undefined,
       requireOnAllNodes: (features) => requireOnAllNodes(this.#parts.coordinator, features),
     });
+    this.#served.set(broker, served);
     for (const [protocol, translator] of this.#extensions.translators)
       broker.registerTranslator(protocol, translator);
     for (const [scheme, router] of this.#extensions.routers) broker.registerRouter(scheme, router);
@@ -343,6 +352,7 @@ export class ClusterNode {
     } finally {
       this.#routes.close();
       this.broker.holdings.close();
+      this.broker.arrived.close();
       this.placement.close();
       this.#heldNames.close();
       this.#unserve();
@@ -356,7 +366,7 @@ export class ClusterNode {
   #serve(opened: Opened): OwnPartition {
     const { clusterClock: clock, log } = this.#parts;
     const changed = (): void => this.placement.changed();
-    return new OwnPartition(opened, {
+    const partition = new OwnPartition(opened, {
       access: this.access,
       heldNames: this.#heldNames,
       extensions: this.#extensions,
@@ -364,10 +374,13 @@ export class ClusterNode {
       generation: this.#parts.generationOf?.(opened.number),
       changed,
       askNodes: (signal) => this.#reclaims.askNodes(opened.number, opened.leadership.epoch, signal),
+      awaitNodes: (signal) => this.#callChecks.awaitNodes(opened.number, opened.leadership, signal),
       waitMs: this.#waitMs,
       clock,
       log,
     });
+    this.#served.get(opened.broker)?.resolve(partition);
+    return partition;
   }
 
   #onHoldEnded(): void {

@@ -81,6 +81,7 @@ export class BrokerLife {
       journal,
       leadership: options.leadership ?? UNCONTESTED,
       peerPartitions: options.peerPartitions,
+      arrivedCallsAnswered: options.arrivedCallsAnswered,
       pipeline,
       calls: new CallOutcomes(pipeline),
       queues: new QueueStore(

@@ -30,6 +30,8 @@ export interface CoreContext {
   readonly leadership: Leadership;
   /** Undefined when this partition holds all channels. */
   readonly peerPartitions?: PeerPartitions | undefined;
+  /** See `BrokerOptions`. */
+  readonly arrivedCallsAnswered?: (() => Promise<void>) | undefined;
   readonly pipeline: Pipeline;
   readonly calls: CallOutcomes;
   readonly queues: QueueStore;

@@ -4,6 +4,8 @@ import type { CatalogAccess } from '../catalog/catalog-access.js';
 import { callBatches, routedBatches, type BatchMethod } from '../partitions/routed-batches.js';
 import { LOGS, numbered, repeatable } from './batches.js';
 import type { Dispatcher, Scope } from './dispatcher.js';
+import type { ArrivedCalls } from './arrived-calls.js';
+import type { Arrival } from '../../core/call-types.js';
 
 const SCOPES: Partial<Record<BatchMethod, Scope>> = {
   append: numbered(LOGS),
@@ -14,14 +16,24 @@ const SCOPES: Partial<Record<BatchMethod, Scope>> = {
 };
 
 /** Implements `Broker.batches` across partitions. */
-export function clusterBatches(access: CatalogAccess, dispatcher: Dispatcher): BatchLogs {
+export function clusterBatches(
+  access: CatalogAccess,
+  dispatcher: Dispatcher,
+  arrived: ArrivedCalls,
+): BatchLogs {
+  const route = (method: BatchMethod, request: Parameters<typeof callBatches>[2]): Promise<unknown> =>
+    access.pass(() =>
+      dispatcher.one(SCOPES[method] ?? repeatable(LOGS), request.channel, ({ batches }, _leader, call) =>
+        callBatches(batches, method, call ? { ...request, call } : request),
+      ),
+    );
   return routedBatches(
     (method, request) =>
-      access.pass(() =>
-        dispatcher.one(SCOPES[method] ?? repeatable(LOGS), request.channel, ({ batches }, _leader, call) =>
-          callBatches(batches, method, call ? { ...request, call } : request),
-        ),
-      ),
+      method === 'settle'
+        ? arrived.runIn({ kind: 'log', of: [request] }, request as Arrival, (arrival) =>
+            route(method, { ...request, ...arrival }),
+          )
+        : route(method, request),
     (request) => access.pass(() => waitInAny(dispatcher, request), { signal: request.signal }),
   );
 }

@@ -19,7 +19,7 @@ import type { ChannelKind } from '../catalog/records.js';
 import type { Extensions } from '../partitions/extensions.js';
 import { LateSubscription } from '../partitions/late-readers.js';
 import type { OwnPartition } from '../partitions/own-partition.js';
-import { routedLocks } from '../partitions/routed-locks.js';
+import { ownChannelsOf, routedLocks } from '../partitions/routed-locks.js';
 import {
   append,
   LOGS,
@@ -42,9 +42,11 @@ import { TrackedLocks } from '../partitions/tracked-locks.js';
 import { Holdings } from './holdings.js';
 import { ClusterConsumers } from './cluster-consumers.js';
 import type { Coordinator } from '../contract.js';
-import type { AcquiredLock, AcquireRequest, GroupLocks } from '../../core/lock-types.js';
+import type { AcquiredLock, AcquireRequest, GroupLock, GroupLocks } from '../../core/lock-types.js';
 import { whileStopping } from '../../core/lease-ends.js';
 import type { Log } from '../../base/log.js';
+import { ArrivedCalls } from './arrived-calls.js';
+import type { Arrival } from '../../core/call-types.js';
 
 /** The scopes of the calls that do not merely read a queue for a client. */
 const SCOPES: Partial<Record<ChannelCallName, Scope>> = {
@@ -85,6 +87,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
   readonly registry: RegistryView;
   readonly batches: BatchLogs;
   readonly groupLocks: GroupLocks;
+  readonly arrived: ArrivedCalls;
   readonly holdings: Holdings;
   readonly consumers: ClusterConsumers;
   readonly #parts: ClusterBrokerParts;
@@ -105,20 +108,23 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
       ...parts,
       withoutLost: (tokens, how) => this.holdings.withoutLost(tokens, how),
     });
-    this.batches = clusterBatches(parts.access, this.#dispatcher);
+    this.arrived = new ArrivedCalls(parts);
+    this.batches = clusterBatches(parts.access, this.#dispatcher, this.arrived);
     const locks = routedLocks((queue, call) =>
       this.#at(repeatable(QUEUES), queue, ({ groupLocks }) => call(groupLocks)),
     );
     const tracked = new TrackedLocks(
       { ...locks, acquire: (request) => this.#acquire(request) },
       parts.messageClock,
+      // A call may wait for the catalog, and then as long for a leader.
+      2 * parts.waitMs,
     );
-    // A plain object, because the layers above copy its methods.
-    this.groupLocks = routedLocks((_queue, call) => call(tracked));
+    this.groupLocks = this.#withArrivals(tracked);
     const shared = { ...parts, catalog: this.#catalog };
     this.holdings = new Holdings({
       ...shared,
       locks: tracked,
+      arrived: this.arrived,
       leads: (partition) => parts.own.get(partition) !== undefined,
       cancelConsumers: (...lost) => this.consumers.cancelIn(...lost),
     });
@@ -139,6 +145,21 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
       if (kind === 'log' && was !== undefined && is?.incarnation !== was.incarnation)
         parts.extensions.fanOuts.delete(name);
     });
+  }
+
+  /** Returns a plain object, because the layers above copy its methods. */
+  #withArrivals(locks: GroupLocks): GroupLocks {
+    const run = <T>(
+      lock: GroupLock & Arrival,
+      call: (dated: GroupLock & Arrival) => Promise<T>,
+    ): Promise<T> => this.arrived.run(lock.queue, (arrival) => call({ ...lock, ...arrival }), lock);
+    return {
+      acquire: (request) => locks.acquire(request),
+      renew: (lock, lockMs) => run(lock, (dated) => locks.renew(dated, lockMs)),
+      release: (lock) => run(lock, (dated) => locks.release(dated)),
+      stateOf: (lock) => run(lock, (dated) => locks.stateOf(dated)),
+      list: (request) => locks.list(request),
+    };
   }
 
   /** Refuses changes. What its clients hold is requeued without being counted. */
@@ -170,9 +191,11 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     options: queues.SendOptions = {},
   ): Promise<readonly queues.SendOutcome[]> {
     if (this.#isDraining) return Promise.reject(shuttingDown());
-    const sent = this.#access.pass(() => send(this.#dispatcher, messages, options));
     const { acks, allOrNothing } = options;
-    if (acks === undefined) return sent;
+    if (acks === undefined) return this.#access.pass(() => send(this.#dispatcher, messages, options));
+    const sent = this.arrived.runIn({ kind: 'queue', of: acks }, options, (arrival) =>
+      this.#access.pass(() => send(this.#dispatcher, messages, { ...options, ...arrival })),
+    );
     return this.holdings.ending(sent, (all) =>
       allOrNothing !== true || all.every(({ ok }) => ok) ? acks : [],
     );
@@ -247,13 +270,17 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
         : asked;
     // Its caller may be gone, and a lease without a deadline would never end.
     const waitMs = request.settlement.kind === 'extend' ? undefined : Infinity;
-    const answer = this.#access.pass(() => settle(this.#dispatcher, request), { waitMs });
+    const answer = this.arrived.runIn({ kind: 'queue', of: request.tokens }, request, ({ arrivedAt }) =>
+      this.#access.pass(() => settle(this.#dispatcher, { ...request, arrivedAt }), { waitMs }),
+    );
     return this.holdings.settling(request, answer);
   }
 
   async commit(commit: Commit): Promise<CommitResult> {
     if (this.#isDraining && (commit.sends?.length ?? 0) > 0) throw shuttingDown();
-    const answer = this.#access.pass(() => commitInPartition(this.#dispatcher, this.#catalog, commit));
+    const answer = this.arrived.runIn({ kind: 'queue', of: ownChannelsOf(commit) }, commit, (arrival) =>
+      this.#access.pass(() => commitInPartition(this.#dispatcher, this.#catalog, { ...commit, ...arrival })),
+    );
     return this.holdings.ending(answer, () => commit.settlements?.map(({ token }) => token) ?? []);
   }
 
@@ -274,7 +301,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     return this.#localBrokerOf('queue', channel).remembers(channel, dedupId);
   }
 
-  holds(token: queues.LeaseToken): boolean {
+  holds(token: queues.LeaseToken & Arrival): boolean {
     return this.#localBrokerOf('queue', token.channel).holds(token);
   }
 

@@ -25,6 +25,7 @@ import { clusterHolds, type ClusterHoldsParts } from './cluster-holds.js';
 import type { PartitionStore } from '../../core/ports/partition-state.js';
 import type { HolderChecks } from '../holder-checks.js';
 import { UnwantedAnswers } from './unwanted-answers.js';
+import type { LeaseCalls } from '../../core/ports/lease-calls.js';
 
 const SERVICE = 'site';
 /** Pause before a leader that could not serve a routing target yet is asked again. */
@@ -52,6 +53,7 @@ export class ClusterPlacement implements Placement {
   readonly isPartitioned = true;
   readonly state: PartitionStores;
   readonly holds: DeletionHolds;
+  readonly leaseCalls: LeaseCalls;
   readonly #parts: ClusterPlacementParts;
   readonly #services = new Map<string, TargetHandlers>();
   readonly #watchers = new Set<() => void>();
@@ -62,6 +64,7 @@ export class ClusterPlacement implements Placement {
     this.#parts = parts;
     this.node = parts.coordinator.self.id;
     this.state = new PartitionStores({ ...parts, watch: (seen) => this.watch(seen) });
+    this.leaseCalls = parts.broker.arrived;
     this.holds = clusterHolds(this, parts);
     this.#unwanted = new UnwantedAnswers(parts);
     this.#unserve = [

@@ -10,6 +10,7 @@ import type { TrackedLocks } from '../partitions/tracked-locks.js';
 import { REPEATABLE, type Routes } from './route.js';
 import { LostLeases, type Ending, type LostLeasesParts } from './lost-leases.js';
 import type { Coordinator } from '../contract.js';
+import type { ArrivedCalls } from './arrived-calls.js';
 
 /** How long a node waits before it asks a leader to confirm that its settlements are stored, or attaches again after a broken link. */
 const CONFIRM_AFTER_MS = 250;
@@ -18,6 +19,7 @@ export interface HoldingsParts extends LostLeasesParts {
   readonly coordinator: Pick<Coordinator, 'self' | 'leaseTerm' | 'hasLease'>;
   readonly routes: Routes;
   readonly locks: TrackedLocks;
+  readonly arrived: Pick<ArrivedCalls, 'earliestIn'>;
   readonly leads: (partition: number) => boolean;
   /** See `RouteParts`. */
   readonly clock: Clock;
@@ -337,8 +339,11 @@ export class Holdings {
     }
   }
 
+  /** A lock that has expired is claimed too, if a call is waiting that arrived before its end. */
   #locksIn(partition: number): Claim['locks'] {
-    const { locks, catalog } = this.#parts;
-    return locks.held().filter(({ queue }) => catalog.queueAt(queue)?.partition === partition);
+    const { locks, catalog, arrived } = this.#parts;
+    const own = locks.held().filter(({ queue }) => catalog.queueAt(queue)?.partition === partition);
+    const since = own.length === 0 ? Infinity : arrived.earliestIn(partition);
+    return own.filter(({ endsAt }) => endsAt > since);
   }
 }

@@ -17,7 +17,7 @@ const POLL_MS = 5;
 /** Pause before a member that could not be reached is asked again. */
 const RETRY_MS = 50;
 /** The part of a call's wait for which a member can hold up a new leader. */
-const CLAIM_WAIT_SHARE = 1 / 3;
+export const CLAIM_WAIT_SHARE = 1 / 3;
 
 type NewLeader = readonly [partition: number, leader: string, epoch: number];
 

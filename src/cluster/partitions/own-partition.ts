@@ -42,8 +42,9 @@ import { mayUseUpLimit, requeue } from '../../core/lease-ends.js';
 import type { LeaseHolder, NodeLeases } from '../../core/reclaim-types.js';
 import { once, recall, RESULTS, type ResultCodec } from './once.js';
 import type { CallNumber } from '../../core/call-types.js';
+import { ExpiryRounds, type ExpiryRoundsParts } from './expiry-rounds.js';
 
-export interface OwnPartitionParts extends Pick<ReconcilerParts, 'generation'>, Patience {
+export interface OwnPartitionParts extends Pick<ReconcilerParts, 'generation'>, ExpiryRoundsParts, Patience {
   readonly access: CatalogAccess;
   readonly heldNames: HeldNames;
   readonly extensions: Extensions;
@@ -70,6 +71,7 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
   readonly groupLocks: GroupLocks;
   readonly leadership: AcquiredLeadership;
   readonly leases: NodeLeases;
+  readonly expiryRounds: ExpiryRounds;
   isDraining = false;
   readonly #parts: OwnPartitionParts;
   readonly #reconciler: Reconciler | undefined;
@@ -102,7 +104,8 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
         ? undefined
         : new Reconciler({ ...parts, partition, broker, onLogReconciled, onRoundEnd });
     this.#gate = new AdmissionGate({ ...parts, partition, reconciler: this.#reconciler });
-    this.#takeOver = new TakeOver({ ...parts, leases: this.leases });
+    this.expiryRounds = new ExpiryRounds(parts);
+    this.#takeOver = new TakeOver({ ...parts, leases: this.leases, onOver: () => this.expiryRounds.start() });
     this.groupLocks = routedLocks((channel, call) =>
       this.#pass({ kind: 'queue', of: [{ channel }] }, () => call(broker.groupLocks)),
     );
@@ -164,6 +167,7 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
     this.#report(undefined);
     this.#gate.close();
     this.#takeOver.close();
+    this.expiryRounds.close();
     this.#ended.resolve();
     // Read first, because cancelling the active consumer promotes the next one.
     const consumers = Array.from(this.#consumers, ([{ active }, ended]) => ({ active, ended }));
@@ -306,6 +310,12 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
    */
   settle(request: queues.SettleRequest): Promise<queues.SettleResult> {
     if (this.#hasEnded) return Promise.reject(new NotHere());
+    return once(this, request.call, RESULTS.settle, () =>
+      this.#takeOver.passSettlement(request, () => this.#settle(request)),
+    );
+  }
+
+  #settle(request: queues.SettleRequest): Promise<queues.SettleResult> {
     const { tokens, settlement } = request;
     // The old settings may lack a dead-letter queue. So if it can wait no longer, its messages stay in their queue.
     const settle = (): Promise<queues.SettleResult> =>
@@ -316,11 +326,9 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
       );
     const needsOwnQueues = settlement.kind === 'reject' || this.#lacksSettings(request);
     const of = settlement.kind === 'move' ? [settlement] : needsOwnQueues ? tokens : [];
-    return once(this, request.call, RESULTS.settle, () =>
-      of.length === 0 && this.leadership.held
-        ? settle()
-        : this.#gate.pass({ kind: 'queue', of, anywhere: true, mustRun: true }, settle),
-    );
+    return of.length === 0 && this.leadership.held
+      ? settle()
+      : this.#gate.pass({ kind: 'queue', of, anywhere: true, mustRun: true }, settle);
   }
 
   /** Whether the settlement could dead-letter a message whose queue has yet to get a confirmed change. */

@@ -1,6 +1,7 @@
 import type { NodeLeases } from '../../core/reclaim-types.js';
 import { HeldCalls, type Patience } from '../held-calls.js';
 import { NotHere, type ConsumerPlace } from './partition.js';
+import type { SettleRequest } from '../../core/queue-types.js';
 
 /** Added to the Unix time at which a standby consumer began, so that it comes after all active ones. */
 const STANDBY_RANK = 2 ** 50;
@@ -9,6 +10,8 @@ export interface TakeOverParts extends Patience {
   readonly leases: NodeLeases;
   /** Resolves when every node has reclaimed what its clients hold, has left, or has been given up. The signal fires when the leadership ends. */
   readonly askNodes: (signal: AbortSignal) => Promise<unknown>;
+  /** Called when the calls that have waited are running, unless the leadership has ended. */
+  readonly onOver: () => void;
 }
 
 /**
@@ -19,9 +22,12 @@ export class TakeOver {
   readonly #leases: NodeLeases;
   readonly #held: HeldCalls;
   readonly #over = new AbortController();
+  readonly #onOver: () => void;
   #isOver = false;
+  #holdsSettlements = false;
 
-  constructor({ leases, askNodes, ...patience }: TakeOverParts) {
+  constructor({ leases, askNodes, onOver, ...patience }: TakeOverParts) {
+    this.#onOver = onOver;
     this.#leases = leases;
     this.#held = new HeldCalls(patience, "The channel's partition is changing its leader. Try again");
     const finish = (): void => this.#finish();
@@ -39,6 +45,17 @@ export class TakeOver {
     return this.#held.hold(call, { rank: place.since + (place.wasActive ? 0 : STANDBY_RANK) });
   }
 
+  /**
+   * A settlement waits only if a claim could change its answer, or behind one that waits. Settlements are released first, in the order in
+   * which they reached their nodes. Those that a claim repeats have no time of arrival, and never wait.
+   */
+  passSettlement<T>(request: SettleRequest, settle: () => Promise<T>): Promise<T> {
+    const { tokens, arrivedAt } = request;
+    if (this.#isOver || arrivedAt === undefined) return settle();
+    this.#holdsSettlements ||= tokens.some((token) => this.#leases.awaitsClaim(token, request));
+    return this.#holdsSettlements ? this.#held.hold(settle, { rank: arrivedAt - STANDBY_RANK }) : settle();
+  }
+
   /** The leadership has ended. What was not reclaimed stays in flight for the next leader. */
   close(): void {
     this.#stop();
@@ -50,6 +67,7 @@ export class TakeOver {
     this.#stop();
     this.#leases.requeueRest();
     this.#held.release();
+    this.#onOver();
   }
 
   #stop(): void {

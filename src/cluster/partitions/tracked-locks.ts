@@ -19,12 +19,14 @@ const LOCKS_UNCHECKED_MAX = 16_384;
 export class TrackedLocks implements GroupLocks {
   readonly #locks: GroupLocks;
   readonly #clock: Clock;
+  readonly #keptMs: number;
   /** By id, with the end that was last seen here. */
   readonly #held = new Map<string, ReclaimedLock>();
   #pruneAt = LOCKS_UNCHECKED_MAX;
 
-  /** `clock` gives message time. */
-  constructor(locks: GroupLocks, clock: Clock) {
+  /** `clock` gives message time. A lock is remembered for `keptMs` after its end, because a call on it may still be waiting. */
+  constructor(locks: GroupLocks, clock: Clock, keptMs: number) {
+    this.#keptMs = keptMs;
     this.#locks = locks;
     this.#clock = clock;
   }
@@ -56,10 +58,10 @@ export class TrackedLocks implements GroupLocks {
     return this.#locks.list(request);
   }
 
-  /** The locks that have not expired. */
+  /** The locks that have not expired, or only within `keptMs`. */
   held(): readonly ReclaimedLock[] {
-    const now = this.#clock.now();
-    for (const { id, endsAt } of this.#held.values()) if (endsAt <= now) this.#held.delete(id);
+    const keptSince = this.#clock.now() - this.#keptMs;
+    for (const { id, endsAt } of this.#held.values()) if (endsAt <= keptSince) this.#held.delete(id);
     return [...this.#held.values()];
   }
 

@@ -35,6 +35,7 @@ import { FormRequest, replyQueryError } from './requests/protocols/query.js';
 import type { EndpointContext } from './requests/context.js';
 import { QuotaExceeded, type Quotas } from '../kit/quotas/quota.js';
 import type { Call } from './shared/calls/operation.js';
+import type { Arrival } from '../../core/call-types.js';
 
 const SMALL_BODY_BYTES_MAX = 16 * 1024;
 /** The number of digits in the last part of a UUID. */
@@ -103,19 +104,20 @@ export class AwsEndpoint implements CallHost {
 
   handle(exchange: Exchange): Promise<void> {
     const behind = this.#services.placement.current();
-    if (behind === undefined) return this.#serve(exchange);
+    if (behind === undefined) return this.#serve(exchange, undefined);
+    const arrival = this.#services.placement.leaseCalls.arrival();
     return behind.then(
-      () => this.#serve(exchange),
+      () => this.#serve(exchange, arrival),
       (error: unknown) => this.#refuse(exchange, toAwsError(serviceToRefuse(exchange), error)),
     );
   }
 
-  #serve(exchange: Exchange): Promise<void> {
-    return isReservedPath(exchange.url) ? this.#reserved(exchange) : this.#run(exchange);
+  #serve(exchange: Exchange, arrival: Arrival | undefined): Promise<void> {
+    return isReservedPath(exchange.url) ? this.#reserved(exchange) : this.#run(exchange, arrival);
   }
 
   /** The pipeline of every operation. An `await` costs a microtask, so a step that has nothing to wait for skips it. */
-  async #run(exchange: Exchange): Promise<void> {
+  async #run(exchange: Exchange, arrival: Arrival | undefined): Promise<void> {
     const slice = this.#sliceOf(exchange);
     await this.#lockstep.gathered();
     if (isLarge(exchange) && slice.mustQueue()) await slice.next();
@@ -134,6 +136,7 @@ export class AwsEndpoint implements CallHost {
       if (slice.mustQueue()) await slice.next();
       const { service, routedAs, operation } = invocation;
       const call = invocation.authorize();
+      call.arrivedAt = arrival?.arrivedAt;
       const { quotas } = this.#services.clients;
       if (quotas !== undefined) await awaitQuota(quotas, exchange, operation.name, call);
       const runHere = async (): Promise<void> => {

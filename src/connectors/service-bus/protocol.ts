@@ -59,6 +59,7 @@ function createServer(config: ServiceBusConfig, context: ServerContext): Protoco
     isClustered: context.placement.isPartitioned,
     leads: (queue) => context.placement.isHere({ queue }),
     current: () => context.placement.current(),
+    leaseCalls: context.placement.leaseCalls,
   };
   const resources = runningResources(context, shared, router);
   return {

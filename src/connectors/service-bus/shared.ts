@@ -8,6 +8,7 @@ import type { DeadLetterNumbers } from './management/dead-letter-numbers.js';
 import type { Publisher } from './publishing/publisher.js';
 import type { PromisedSequences } from './transactions/promised-sequences.js';
 import type { ChannelName } from '../../core/channel-name.js';
+import type { LeaseCalls } from '../../core/ports/lease-calls.js';
 
 /** What all sessions have in common. Each part that changes something takes the client, and checks its access rules. */
 export interface Shared {
@@ -25,6 +26,7 @@ export interface Shared {
   readonly leads: (queue: ChannelName) => boolean;
   /** Resolves when this node's registry has every confirmed change. Undefined if it has, as always on a single node. */
   readonly current: () => Promise<void> | undefined;
+  readonly leaseCalls: LeaseCalls;
 }
 
 export function newCounters() {

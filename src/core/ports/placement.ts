@@ -3,6 +3,7 @@ import type { DeletionHolds } from './deletion-holds.js';
 import type { PartitionRecords, PartitionStore } from './partition-state.js';
 import { CONTROLLER } from './peer-partitions.js';
 import type { LeaseHolder } from '../reclaim-types.js';
+import { IMMEDIATE_CALLS, type LeaseCalls } from './lease-calls.js';
 
 /** The routing target of the controller partition. Nodes send this value to each other, so it cannot change. */
 export const ON_CONTROLLER = 'home';
@@ -65,6 +66,7 @@ export interface Placement {
   /** Whether channels are in several partitions, which other nodes may lead. */
   readonly isPartitioned: boolean;
   readonly state: PartitionRecords;
+  readonly leaseCalls: LeaseCalls;
   /** Absent on a single node, where no message is on its way for long. */
   readonly holds?: Pick<DeletionHolds, 'hasMessagesOnTheirWay'>;
   /** Where the broker's own work on a source stores its progress (ADR-0085). Undefined: in the registry. */
@@ -118,6 +120,7 @@ export const LOCAL_PLACEMENT: Placement = {
     keep: () => doNothing,
     caughtUp: async () => undefined,
   },
+  leaseCalls: IMMEDIATE_CALLS,
   progressStore: () => undefined,
   partitionOf: () => CONTROLLER,
   isHere: () => true,

@@ -62,6 +62,8 @@ import { reportRemoval } from './reports/drops.js';
 import { isLimited } from './state/bounds.js';
 import { losslessLoad } from './state/room.js';
 import { HeldLeases } from './settle/held-leases.js';
+import { OverdueLeases } from './settle/overdue-leases.js';
+import type { Arrival } from '../call-types.js';
 
 /** Up to this many members, scanning them is faster than defining a lazy getter. */
 const EAGER_MEMBERS_MAX = 32;
@@ -101,6 +103,7 @@ export class QueueService {
     const bodies = new Bodies(core);
     const underWay = new PendingDeadLetters(core);
     const lapsed = new LapsedLeases(core.queues);
+    const overdue = new OverdueLeases(core);
     const admission = new Admission(core, channels);
     const executor = new Executor(core);
     const mover = new Mover(core, { admission, executor, channels, effects, bodies, underWay, lapsed });
@@ -113,13 +116,13 @@ export class QueueService {
     this.executor = executor;
     const dispatcher = new Dispatcher(core, { channels, bodies, effects, deadLetters });
     this.dispatcher = dispatcher;
-    this.#enqueuer = new Enqueuer(core, { channels, deadLetters, admission, dispatcher, executor });
+    this.#enqueuer = new Enqueuer(core, { channels, deadLetters, admission, dispatcher, executor, overdue });
     this.#lapsed = lapsed;
     const serveDirty = (): void => dispatcher.serveDirty();
     this.browser = new Browser(core, { channels, bodies, effects, mover, deadLetters, serveDirty });
     const returns = new Returns(core, { effects, deadLetters, lapsed, admission: this.admission });
     this.returns = returns;
-    this.#sweeper = new Sweeper(core, { deadLetters, returns });
+    this.#sweeper = new Sweeper(core, { deadLetters, returns, overdue });
     this.#purger = new Purger(core, {
       channels,
       effects,
@@ -127,14 +130,14 @@ export class QueueService {
       sweeper: this.#sweeper,
       admission: this.admission,
     });
-    this.#settlements = new Settlements(core, { effects, deadLetters, mover, lapsed, returns });
+    this.#settlements = new Settlements(core, { effects, deadLetters, mover, lapsed, returns, overdue });
     this.#unanswered = new UnansweredSettlements(core, {
-      slotOf: (token) => this.#settlements.slotOf(token),
+      slotOf: (token) => this.#settlements.slotOf(token, {}),
       settle: (request) => this.settle(request),
     });
     const shared = { channels, bodies, effects, deadLetters, serveDirty, waits: new LockWaits(core) };
     this.locks = new LockService(core, { ...shared, returns, ids: lockIds });
-    this.heldLeases = new HeldLeases(core, { effects, returns, locks: this.locks });
+    this.heldLeases = new HeldLeases(core, { effects, returns, locks: this.locks, overdue });
     this.chosen = new ChosenDeliveries(core, shared);
     const writers = { admission, executor, enqueuer: this.#enqueuer, settlements: this.#settlements };
     this.commits = new Commits(core, { ...shared, ...writers });
@@ -318,8 +321,8 @@ export class QueueService {
     return this.channels.find(name)?.groupedQueue ?? this.channels.resolve(name);
   }
 
-  holds(token: LeaseToken): boolean {
-    return this.#settlements.slotOf(token) >= 0;
+  holds(token: LeaseToken & Arrival): boolean {
+    return this.#settlements.slotOf(token, token) >= 0;
   }
 
   async peek(name: ChannelName, max: number, options: PeekOptions = {}): Promise<readonly PeekedMessage[]> {

@@ -2,6 +2,8 @@ import type { Clock, Timer } from '../../../base/clock.js';
 
 export interface AckTimeoutsOptions {
   readonly isOutstanding: (tag: number) => boolean;
+  /** Whether acknowledgements may have arrived that wait behind other commands, for a pause of the cluster. */
+  readonly isHeldUp: () => boolean;
   /** Called once for a delivery that is still unacknowledged when its timeout expires. */
   readonly onLate: (tag: number, timeoutMs: number) => void;
 }
@@ -14,6 +16,10 @@ interface Waiting {
 
 /** Entries of acknowledged deliveries are removed only from lists that are longer than this. */
 const STALE_MAX = 1024;
+/** How often a timeout that is held up is checked again. */
+const HELD_UP_POLL_MS = 100;
+/** How long a timeout can be held up. A client could keep its commands waiting for ever. */
+const HELD_UP_MS_MAX = 60_000;
 
 /**
  * The acknowledgement timeouts of one channel. Each duration has its own list, which is therefore
@@ -54,29 +60,34 @@ export class AckTimeouts {
     this.#waiting.clear();
   }
 
-  #arm(): void {
+  #arm(notBefore = 0): void {
     let next = Infinity;
     for (const [first] of this.#waiting.values()) next = Math.min(next, first?.dueAt ?? Infinity);
     if (next >= this.#timerAt) return;
     this.#timer?.cancel();
     this.#timerAt = next;
-    this.#timer = this.#clock.after(Math.max(next - this.#clock.now(), 0), () => this.#check());
+    this.#timer = this.#clock.after(
+      Math.max(next - this.#clock.now(), notBefore - this.#clock.now(), 0),
+      () => this.#check(),
+    );
   }
 
   #check(): void {
     this.#timer = undefined;
     this.#timerAt = Infinity;
     const now = this.#clock.now();
+    const isHeldUp = this.#options.isHeldUp();
+    const dueBy = isHeldUp ? now - HELD_UP_MS_MAX : now;
     for (const [timeoutMs, waiting] of [...this.#waiting]) {
       let passed = 0;
       for (const { tag, dueAt } of waiting) {
-        if (dueAt > now) break;
+        if (dueAt > dueBy) break;
         passed++;
         if (this.#options.isOutstanding(tag)) this.#options.onLate(tag, timeoutMs);
       }
       waiting.splice(0, passed);
       if (waiting.length === 0) this.#waiting.delete(timeoutMs);
     }
-    this.#arm();
+    this.#arm(isHeldUp ? now + HELD_UP_POLL_MS : now);
   }
 }

@@ -217,6 +217,10 @@ export class Acknowledgements {
         const unacked = this.#unacked.find(tag);
         return unacked !== undefined && unacked.late !== true;
       },
+      isHeldUp: () => {
+        const { placement, hasWaitingCommands = false } = this.#channel.host;
+        return placement.isPartitioned && (hasWaitingCommands || placement.leaseCalls.isCatchingUp);
+      },
       onLate: (tag, timeoutMs) => this.#onLate(tag, timeoutMs),
     });
     return this.#timeouts;

@@ -99,6 +99,8 @@ export interface ChannelHost extends SessionServices {
   remove(token: DeliveredToken, how: Removal, ledger: PublishLedger): void;
   /** Set where a client publishes and acknowledges on different channels of the model. Otherwise each channel has its own ledger. */
   readonly connectionLedger: PublishLedger | undefined;
+  /** Whether commands that the client has sent may be waiting behind one that is slow. Absent for clients inside the broker. */
+  readonly hasWaitingCommands?: boolean;
   /** A stop has begun, so consumers get no more messages. */
   readonly hasEndedDeliveries?: boolean;
   /** Refills the consumer's credit together with the pending settlements, so that it competes for the messages that it has requeued. */

@@ -48,6 +48,8 @@ export interface SessionLine {
     readonly writer: ClientWriter;
   };
   readonly slice?: Slice;
+  /** Whether the connection itself keeps frames waiting behind a slow one, as STOMP does. */
+  readonly hasWaitingFrames?: boolean;
   /**
    * False once the connection is closing. The socket is then read to its end, and no more
    * notifications are sent.
@@ -271,6 +273,10 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
     if (reason === this.backPressure) return;
     this.backPressure = reason;
     this.#line.onBackPressure(reason);
+  }
+
+  get hasWaitingCommands(): boolean {
+    return this.channels.waitingBytes > 0 || this.#line.hasWaitingFrames === true;
   }
 
   #findBackPressure(): PauseReason | undefined {

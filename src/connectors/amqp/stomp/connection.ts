@@ -210,6 +210,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
       protocol: `${socket === transport ? '' : 'Web '}STOMP ${version}`,
       ledger: new PublishLedger(() => this.#heldFor === 'time-slice'),
       bufferedBytes: () => output.bufferedBytes,
+      hasWaitingFrames: () => this.#heldFor === 'pending-requests',
       onBackPressure: () => {
         this.#updateReading();
         this.#endIfAbandoned();

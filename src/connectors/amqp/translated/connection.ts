@@ -35,6 +35,8 @@ export interface ClientLine {
   readonly heartbeatSeconds: number;
   /** The bytes that wait to be written. Consumers pause while there are many, until `onDrain`. */
   bufferedBytes(): number;
+  /** See `SessionLine.hasWaitingFrames`. */
+  hasWaitingFrames?(): boolean;
   /** Gets a reason when the broker has no room for more publishes, and undefined when it has again. */
   onBackPressure?(reason: PauseReason | undefined): void;
   /** The broker ends the connection. Tell the client and close the socket. `end` has been called. */
@@ -119,6 +121,10 @@ export class TranslatedConnection implements SessionLine, OpenConnection {
 
   get ledger(): PublishLedger {
     return this.#line.ledger;
+  }
+
+  get hasWaitingFrames(): boolean {
+    return this.#line.hasWaitingFrames?.() === true;
   }
 
   get isMoving(): SessionLine['isMoving'] {

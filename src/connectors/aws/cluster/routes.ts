@@ -9,6 +9,7 @@ import { keyOf } from '../shared/namespaces.js';
 import { queueOfArn, readMoveTaskHandle } from '../sqs/redrive/move-task-handle.js';
 import { resourceKeyOf, topicOf } from '../sns/arn.js';
 import type { TopicContext } from '../sns/topics/topic-registry.js';
+import type { ChannelName } from '../../../core/channel-name.js';
 
 /** Where a request must run in a cluster. */
 export interface Route {
@@ -17,6 +18,8 @@ export interface Route {
   readonly isLongPoll?: boolean;
   /** Running it twice is harmless, so it is repeated if its leader fails. */
   readonly isRepeatable?: boolean;
+  /** The queue on whose leases it acts. */
+  readonly leasesOf?: ChannelName;
 }
 
 /** Returns undefined if the request can run on any node. */
@@ -81,7 +84,7 @@ function receive(call: Call<TopicContext>): Route | undefined {
 /** Settling a FIFO message invalidates the receive attempt that returned it, which only the queue's leader knows. */
 function settlement(call: Call<TopicContext>): Route | undefined {
   const { fifo, channel } = queueOf(call);
-  return fifo ? { target: { queue: channel }, isRepeatable: true } : undefined;
+  return fifo ? { target: { queue: channel }, isRepeatable: true, leasesOf: channel } : undefined;
 }
 
 /** A FIFO topic deduplicates and orders messages where its ledger is stored. */

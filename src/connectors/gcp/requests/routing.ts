@@ -22,6 +22,8 @@ const AT_SUBSCRIPTION = [
 /** Running these twice is harmless. What a lost Pull has leased is delivered again after its deadline. */
 const REPEATABLE = new Set(['acknowledge', 'modifyAckDeadline', 'pull', 'seek']);
 
+const ON_LEASES = new Set(['acknowledge', 'modifyAckDeadline']);
+
 /** On the controller, a write is checked against the current registry, and creation times come from one clock. */
 const AT_CONTROLLER = [
   'commitSchema',
@@ -60,6 +62,7 @@ export function gcpRouting(catalog: Catalog): Omit<RoutedService, 'definition' |
   return {
     targets,
     repeatable: REPEATABLE,
+    onLeases: ON_LEASES,
     waiting: new Set(['pull']),
     emptyAnswers: { pull: Buffer.alloc(0) },
   };

@@ -5,9 +5,10 @@ import { Pieces } from '../../../transport/http1/pieces.js';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
 import type { LeaseHolder } from '../../../core/reclaim-types.js';
 import { noteForwarded } from '../../../core/ports/forwarding-nodes.js';
+import type { Arrival } from '../../../core/call-types.js';
 
 /** Set by the node that received the request, which has also authenticated it. */
-interface RequestContext {
+interface RequestContext extends Arrival {
   readonly requestId: string;
   readonly origin: string;
   readonly connection?: ConsumerConnection | undefined;
@@ -55,8 +56,8 @@ export class ForwardedExchange {
 
   constructor(bytes: Uint8Array, cancelled: AbortSignal, caller: LeaseHolder) {
     const { head, body } = unpack(bytes);
-    const { method, url, headers, requestId, origin, connection, isRepeat } = head as RequestHead;
-    this.forwarded = { requestId, origin, connection, isRepeat };
+    const { method, url, headers, requestId, origin, connection, isRepeat, arrivedAt } = head as RequestHead;
+    this.forwarded = { requestId, origin, connection, isRepeat, arrivedAt };
     noteForwarded(connection, caller);
     this.method = method;
     this.url = url;

@@ -28,6 +28,7 @@ import { NATIVE_RIGHTS } from '../rights.js';
 import { causeOfClose } from '../../../transport/net/close-cause.js';
 import { holderOf, type Holder } from '../../../base/memory/holder.js';
 import type { OutputPosition } from '../../../base/memory/output-progress.js';
+import type { Arrival } from '../../../core/call-types.js';
 
 type Call = BidiCall<StreamQueueMessagesRequest, StreamQueueMessagesResponse>;
 
@@ -169,30 +170,40 @@ class StreamSession {
 
   #hold(request: StreamQueueMessagesRequest, delivery: Delivery, visibilityMs: number): void {
     const position = this.#memory.output.next();
-    this.#held = { delivery, position, request, timer: this.#startTimer(visibilityMs) };
+    this.#held = { delivery, position, request, timer: this.#startTimer(delivery, visibilityMs) };
     this.#service.counters.messages_delivered++;
     const name = channelNamer(this.#service.broker, request.channel)(delivery.channel);
     this.#answer(request, { message: deliveredQueueMessage(delivery, name) });
   }
 
-  #startTimer(visibilityMs: number): Timer {
-    const { clock } = this.#service;
-    return clock.after(afterJump(clock) - clock.now() + visibilityMs, () => {
-      const held = this.#held;
-      if (held === undefined) return;
-      this.#refuse(held.request, TEXTS.visibilityExpired);
-      this.#end(() => this.#writer.end());
+  #startTimer({ channel }: Delivery, visibilityMs: number): Timer {
+    const { clock, placement } = this.#service;
+    const expire = (): void => {
+      if (this.#held?.timer === timer) this.#lost(this.#held.request);
+    };
+    const timer = clock.after(afterJump(clock) - clock.now() + visibilityMs, () => {
+      // An extension that was made in time may be waiting for a leader.
+      const answered = placement.leaseCalls.answered(channel);
+      if (answered === undefined) expire();
+      else void answered.then(expire);
     });
+    return timer;
   }
 
   async #modifyVisibility(request: StreamQueueMessagesRequest): Promise<void> {
     const held = this.#held;
     if (held === undefined) return;
+    const { leaseCalls } = this.#service.placement;
+    await leaseCalls.run(held.delivery.channel, (arrival) => this.#extend(held, request, arrival));
+  }
+
+  async #extend(held: Held, request: StreamQueueMessagesRequest, arrival: Arrival): Promise<void> {
     const leaseMs = visibilityMsOf(request);
     try {
       const extended = await this.#service.broker.settle({
         tokens: [held.delivery],
         settlement: { kind: 'extend', leaseMs },
+        ...arrival,
       });
       if (extended.refused.length > 0) {
         this.#lost(request);
@@ -201,7 +212,7 @@ class StreamSession {
       // The message may have been settled meanwhile.
       if (this.#held === held) {
         held.timer.cancel();
-        held.timer = this.#startTimer(leaseMs);
+        held.timer = this.#startTimer(held.delivery, leaseMs);
       }
       this.#answer(request, {});
     } catch (caught) {
@@ -213,12 +224,12 @@ class StreamSession {
     const held = this.#takeHeld();
     if (held === undefined) return;
     try {
-      if (settlement.kind === 'move')
-        await makeMoveTarget(this.#service, held.delivery.channel, settlement.channel);
-      const { refused } = await this.#service.broker.settle({
-        tokens: [held.delivery],
-        settlement,
-        durable: true,
+      const { broker, placement } = this.#service;
+      const { delivery } = held;
+      const { refused } = await placement.leaseCalls.run(delivery.channel, async (arrival) => {
+        if (settlement.kind === 'move')
+          await makeMoveTarget(this.#service, delivery.channel, settlement.channel);
+        return broker.settle({ tokens: [delivery], settlement, durable: true, ...arrival });
       });
       if (refused.length === 0) this.#settled(request);
       else this.#lost(request);
@@ -283,6 +294,7 @@ class StreamSession {
     }
     this.#held = held;
     held.timer = this.#startTimer(
+      held.delivery,
       Math.max(0, (held.delivery.leaseEndsAt ?? 0) - afterJump(this.#service.clock)),
     );
   }

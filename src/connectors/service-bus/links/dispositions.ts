@@ -134,7 +134,7 @@ export class Dispositions {
   }
 
   async #commit(delivery: Locked, disposition: Disposition): Promise<void> {
-    await commitSettlements(this.#endpoint, [delivery.context], disposition);
+    await commitSettlements(this.#peer, this.#endpoint, [delivery.context], disposition);
     countSettled(this.#peer.shared, disposition.outcome);
     delivery.settle(CONFIRMATIONS[disposition.outcome]);
   }

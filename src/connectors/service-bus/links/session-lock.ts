@@ -49,7 +49,9 @@ export class SessionLock {
   async renew(): Promise<number> {
     const { client, entity } = this.#endpoint;
     try {
-      this.#endsAt = await client.broker.groupLocks.renew(this.lock, entity.lockMs);
+      await this.#peer.shared.leaseCalls.run(this.lock.queue, async (arrival) => {
+        this.#endsAt = await client.broker.groupLocks.renew({ ...this.lock, ...arrival }, entity.lockMs);
+      });
     } catch (caught) {
       if (isKind(caught, 'lease-lost')) throw this.lose();
       throw caught;
@@ -90,9 +92,17 @@ export class SessionLock {
 
   #watch(): void {
     const { clock } = this.#peer.context;
-    this.#timer = clock.after(this.#endsAt - clock.now(), () => {
+    const check = (): void => {
+      if (this.#isLost || this.link.isEnded) return;
       if (clock.now() < this.#endsAt) this.#watch();
       else this.#expire();
+    };
+    this.#timer = clock.after(this.#endsAt - clock.now(), () => {
+      // A renewal or a settlement that was made in time may be waiting for a leader, and needs the link for its answer.
+      const answered =
+        clock.now() < this.#endsAt ? undefined : this.#peer.shared.leaseCalls.answered(this.lock.queue);
+      if (answered === undefined) check();
+      else void answered.then(check);
     });
   }
 

@@ -9,6 +9,7 @@ import { isKind, notAllowed } from '../session/refusals.js';
 import type { Shared } from '../shared.js';
 import type { Endpoint } from './endpoint.js';
 import { requeue } from '../../../core/lease-ends.js';
+import type { Peer } from '../session/peer.js';
 
 /** The properties that a message may have after a settlement has changed them: twice those of a send. */
 const CHANGED_PROPERTY_BYTES_MAX = 128 * 1024;
@@ -111,13 +112,16 @@ export async function prepareSettlement(
 }
 
 /** Settles all of the messages, or none. */
-export async function commitSettlements(
+export function commitSettlements(
+  { shared }: Peer,
   endpoint: Endpoint,
   tokens: readonly LeaseToken[],
   disposition: Disposition,
 ): Promise<void> {
-  const settlements = await Promise.all(
-    tokens.map((token) => prepareSettlement(endpoint, token, disposition)),
-  );
-  await underLock(endpoint, endpoint.client.broker.commit({ settlements }));
+  return shared.leaseCalls.run(endpoint.channel, async (arrival) => {
+    const settlements = await Promise.all(
+      tokens.map((token) => prepareSettlement(endpoint, token, disposition)),
+    );
+    await underLock(endpoint, endpoint.client.broker.commit({ settlements, ...arrival }));
+  });
 }

@@ -59,6 +59,9 @@ export class ServedWindow implements DeadLetterSource {
   #lastLease: Promise<unknown> = Promise.resolve();
   #timer: { readonly handle: number; readonly at: number } | undefined;
   #bytes = 0;
+  /** In a cluster: every call that reached a node before this time has been answered, so the leases that were due by then may end. */
+  #answeredUpTo = -Infinity;
+  #awaitsCalls = false;
 
   constructor(parts: WindowParts, log: BatchLog, name: string, state: Window) {
     this.#parts = parts;
@@ -225,7 +228,8 @@ export class ServedWindow implements DeadLetterSource {
     let at = isPaused ? soon : Infinity;
     for (const run of isPaused ? [] : this.state.runs) {
       const needsPoll = run.lease?.node !== undefined || awaitsDeadLetter(run);
-      at = Math.min(at, run.lease?.endsAt ?? at, needsPoll ? soon : at);
+      const endsAt = this.#awaitsCalls ? undefined : run.lease?.endsAt;
+      at = Math.min(at, endsAt ?? at, needsPoll ? soon : at);
     }
     if (at >= (this.#timer?.at ?? Infinity)) return;
     this.#cancelTimer();
@@ -237,23 +241,42 @@ export class ServedWindow implements DeadLetterSource {
     const { core, admission } = this.#parts;
     const now = core.clock.now();
     const isPaused = !core.leadership.held || admission.draining || this.#loadedHooks === undefined;
+    const dueBy = core.arrivedCallsAnswered === undefined ? now : Math.min(now, this.#answeredUpTo);
     const endings = this.state.runs.flatMap((run): Ending | [] => {
-      const cause = run.lease && this.#causeOfEnd(run.lease, now);
+      const cause = run.lease && this.#causeOfEnd(run.lease, dueBy);
       return cause === undefined ? [] : { run, kind: { cause } };
     });
     this.#timer = undefined;
+    if (
+      this.state.runs.some(({ lease }) => lease !== undefined && lease.endsAt > dueBy && lease.endsAt <= now)
+    )
+      this.#awaitCalls(now);
     if (!isPaused) this.endLeases(endings);
     this.#schedule(isPaused);
+  }
+
+  #awaitCalls(now: number): void {
+    const { clock, timeouts, scheduler, arrivedCallsAnswered } = this.#parts.core;
+    if (this.#awaitsCalls) return;
+    this.#awaitsCalls = true;
+    void arrivedCallsAnswered?.().then(() => {
+      this.#awaitsCalls = false;
+      this.#answeredUpTo = now;
+      if (this.isClosed) return;
+      this.#cancelTimer();
+      this.#timer = { at: clock.now(), handle: timeouts.set(clock.now(), () => this.#expire()) };
+      scheduler.runDue();
+    });
   }
 
   /** Undefined for a lease that goes on. */
   #causeOfEnd(
     { holder, node, fetch, endsAt, isInherited, isUnconfirmed }: WindowLease,
-    now: number,
+    dueBy: number,
   ): PlainCause | undefined {
     if (node !== undefined && this.#parts.core.peerPartitions?.hasNode?.(node) === false)
       return 'interrupted';
-    if (endsAt > now) return undefined;
+    if (endsAt > dueBy) return undefined;
     if (isInherited === true) return 'interrupted';
     for (const one of this.unanswered)
       if (one.holder === holder && one.node === node && one.fetch === fetch) return 'unsent';

@@ -53,7 +53,7 @@ export class ChosenDeliveries {
     if (request.signal?.aborted === true) return Promise.resolve([]);
     refuseWhenFarBehind(this.#core);
     this.#noteReceive(groupedQueue, request);
-    const picked = lock.receives.size === 0 ? this.#picker.pickLocked(lock.group, request) : 'finished';
+    const picked = lock.receives.size === 0 ? this.#pick(lock, request) : 'finished';
     if (typeof picked !== 'string') return this.#deliver(groupedQueue, picked, request, lock);
     if (request.waitMs <= 0) return Promise.resolve([]);
     const waiting = this.#parts.waits.wait(lock.receives, request, []);
@@ -83,11 +83,16 @@ export class ChosenDeliveries {
   #serveLock(groupedQueue: GroupedQueue, lock: HeldLock): Stop {
     for (let link = lock.receives.first; link !== undefined; link = lock.receives.first) {
       const { request } = link.value;
-      const picked = this.#picker.pickLocked(lock.group, request);
+      const picked = this.#pick(lock, request);
       if (typeof picked === 'string') return picked;
       link.value.end(this.#deliver(groupedQueue, picked, request, lock));
     }
     return 'finished';
+  }
+
+  /** An overdue lock gets no more messages, unless a renewal that was made in time still arrives. */
+  #pick(lock: HeldLock, request: ReceiveRequest): ReturnType<Picker['pickLocked']> {
+    return lock.endsAt <= this.#core.clock.now() ? 'finished' : this.#picker.pickLocked(lock.group, request);
   }
 
   async receiveParked(request: ParkedRequest): Promise<readonly Delivery[]> {
@@ -132,7 +137,7 @@ export class ChosenDeliveries {
   }
 
   #lockIn(groupedQueue: GroupedQueue, given: GroupLock): HeldLock {
-    const lock = requireLock(this.#core.queues, given);
+    const lock = requireLock(this.#core, given);
     if (lock.group.groupedQueue === groupedQueue) return lock;
     throw new BrokerError(
       'invalid-argument',

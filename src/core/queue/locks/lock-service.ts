@@ -15,6 +15,7 @@ import type { LockWaits } from './lock-waits.js';
 import type { ReclaimedLock } from '../../reclaim-types.js';
 import type { LeaseEnd } from '../../lease-ends.js';
 import { causesOfExpiry, noteRenewed } from '../settle/lease-expiry.js';
+import type { Arrival } from '../../call-types.js';
 
 interface Parts {
   readonly channels: Channels;
@@ -60,13 +61,19 @@ export class LockService {
     return request.waitMs > 0 ? this.#parts.waits.wait(locks.acquirers, request, undefined) : undefined;
   }
 
-  /** Grants a former leader's lock again, unless it has expired, or its group is gone or locked. */
+  /**
+   * Grants a former leader's lock again, unless its group is gone or locked. A node claims a lock that is overdue if a call on it may be
+   * waiting. Such a lock yields to a later one.
+   */
   restore({ queue, group: name, id, endsAt, consumer, connection }: ReclaimedLock): void {
     const { queues, clock } = this.#core;
     const groupedQueue = queues.directory.groupedQueueOf(name);
-    if (groupedQueue?.base.name !== queue || endsAt <= clock.now() || this.#isFull) return;
+    if (groupedQueue?.base.name !== queue || this.#isFull) return;
     const group = this.#groupOf(groupedQueue, name);
-    if (group.lock !== undefined) return;
+    if (group.lock !== undefined) {
+      if (group.lock.id === id || group.lock.endsAt > Math.min(endsAt, clock.now())) return;
+      this.#unlock(group.lock);
+    }
     groupedQueue.locks ??= new QueueLocks();
     groupedQueue.attended = true;
     this.#hold(new HeldLock(id, group, { consumer, connection }), endsAt);
@@ -84,21 +91,27 @@ export class LockService {
     }
   }
 
-  renew(lock: GroupLock, lockMs: number): number {
-    const held = requireLock(this.#core.queues, lock);
+  renew(lock: GroupLock & Arrival, lockMs: number): number {
+    const held = requireLock(this.#core, lock);
     const { clock } = this.#core;
     if (!(lockMs > 0)) {
       this.#end(held, { cause: 'expired' });
       return clock.now();
     }
+    const wasOverdue = held.endsAt <= clock.now();
     noteRenewed(held.group.groupedQueue, held.leases.values());
     // During a jump of the clock, a renewal must not decide by its timing whether the lock outlasts the jump.
     this.#endAt(held, (held.endsAt > afterJump(clock) ? afterJump(clock) : clock.now()) + lockMs);
+    if (wasOverdue) {
+      held.wake();
+      this.#core.queues.touch(held.group.groupedQueue);
+      this.#parts.serveDirty();
+    }
     return held.endsAt;
   }
 
-  release(lock: GroupLock): void {
-    const held = findLock(this.#core.queues, lock);
+  release(lock: GroupLock & Arrival): void {
+    const held = findLock(this.#core, lock);
     if (held !== undefined) this.#end(held, RELEASED);
   }
 
@@ -184,14 +197,16 @@ export class LockService {
     lock.endsAt = endsAt;
     lock.timeout = timeouts.set(endsAt, () => {
       lock.timeout = -1;
-      this.#expire(lock);
+      const answered = this.#core.arrivedCallsAnswered?.();
+      if (answered === undefined) this.#expire(lock);
+      else void answered.then(() => this.#ifStillDue(lock, endsAt, () => this.#expire(lock)));
     });
     scheduler.poke();
   }
 
   /** A lock whose messages went to another node ends when it is known whether that node has failed. */
   #expire(lock: HeldLock): void {
-    const { clock, timeouts, scheduler } = this.#core;
+    const { endsAt } = lock;
     const [cause = 'expired'] = causesOfExpiry(
       lock.group.groupedQueue,
       lock.leases.values().slice(-1),
@@ -200,15 +215,18 @@ export class LockService {
       this.#end(lock, { cause });
       return;
     }
-    void cause.then((known) => {
-      // It may have been released or renewed meanwhile.
-      if (lock.group.lock !== lock || lock.timeout >= 0) return;
-      lock.timeout = timeouts.set(clock.now(), () => {
-        lock.timeout = -1;
-        this.#end(lock, { cause: known });
-      });
-      scheduler.runDue();
+    void cause.then((known) => this.#ifStillDue(lock, endsAt, () => this.#end(lock, { cause: known })));
+  }
+
+  /** Takes the next step of an expiry, unless the lock has been released or renewed meanwhile. A stopped scheduler takes none. */
+  #ifStillDue(lock: HeldLock, endsAt: number, step: () => void): void {
+    const { clock, timeouts, scheduler } = this.#core;
+    if (lock.hasEnded || lock.timeout >= 0 || lock.endsAt !== endsAt) return;
+    lock.timeout = timeouts.set(clock.now(), () => {
+      lock.timeout = -1;
+      step();
     });
+    scheduler.runDue();
   }
 
   #unlock(lock: HeldLock): void {

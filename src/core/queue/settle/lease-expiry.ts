@@ -6,9 +6,7 @@ import { reportLeasesExpired } from '../reports/deliveries.js';
 import { isReporting } from '../reports/reporting.js';
 import type { GroupedQueue } from '../state/grouped-queue.js';
 import type { Returns } from './returns.js';
-
-/** While its holder's node is asked, a lease lasts this much longer. The answer ends it, so this matters only if there is none. */
-const ASK_AGAIN_MS = 5_000;
+import type { OverdueLeases } from './overdue-leases.js';
 
 type Cause = ReturnType<LeaseHolder['causeOfExpiry']>;
 
@@ -53,43 +51,42 @@ export function causesOfExpiry({ nodeHolders }: GroupedQueue, slots: readonly nu
   return new Map(slots.map((slot) => [slot, causeOf(nodeHolders?.get(slot))]));
 }
 
-/** Ends the leases that have reached their deadline. One that went to another node ends when its cause is known. */
+interface ExpiryParts {
+  readonly core: CoreContext;
+  readonly returns: Returns;
+  readonly overdue: OverdueLeases;
+}
+
+/**
+ * Ends the leases that are due, which `due` maps to their deadlines. In a cluster, a lease ends when its cause is known and the calls that
+ * were made in time have been answered.
+ */
 export function expireLeases(
-  { core, returns }: { readonly core: CoreContext; readonly returns: Returns },
+  { core, returns, overdue }: ExpiryParts,
   groupedQueue: GroupedQueue,
-  slots: readonly number[],
+  due: ReadonlyMap<number, number>,
 ): void {
   const known = new Map<number, PlainCause>();
-  const waiting = new Map<Promise<PlainCause>, number[]>();
-  for (const [slot, cause] of causesOfExpiry(groupedQueue, slots)) {
-    if (typeof cause === 'string') known.set(slot, cause);
-    else if (waiting.get(cause)?.push(slot) === undefined) waiting.set(cause, [slot]);
+  const fresh: number[] = [];
+  for (const slot of due.keys()) {
+    const cause = overdue.take(slot);
+    if (cause === undefined) fresh.push(slot);
+    else if (cause !== 'waiting') known.set(slot, cause);
   }
-  for (const [cause, postponed] of waiting) expireWhenKnown(core, groupedQueue, postponed, cause);
+  const answered = fresh.length === 0 ? undefined : core.arrivedCallsAnswered?.();
+  const waiting = new Map<Cause, Map<number, number>>();
+  for (const [slot, cause] of causesOfExpiry(groupedQueue, fresh)) {
+    if (typeof cause === 'string' && answered === undefined) known.set(slot, cause);
+    else waiting.set(cause, (waiting.get(cause) ?? new Map<number, number>()).set(slot, due.get(slot) ?? 0));
+  }
+  for (const [cause, leases] of waiting)
+    overdue.keep(
+      groupedQueue,
+      leases,
+      Promise.resolve(answered).then(() => cause),
+    );
   if (known.size === 0) return;
   const ended = [...known.keys()];
   if (isReporting(core)) reportLeasesExpired(core, groupedQueue, ended);
   returns.expire(groupedQueue, ended, (slot) => ({ cause: known.get(slot) ?? 'expired' }));
-}
-
-function expireWhenKnown(
-  { clock, queues, scheduler }: CoreContext,
-  groupedQueue: GroupedQueue,
-  slots: readonly number[],
-  answer: Promise<PlainCause>,
-): void {
-  const askAgainAt = clock.now() + ASK_AGAIN_MS;
-  const holders = slots.map((slot) => groupedQueue.nodeHolders?.get(slot));
-  for (const slot of slots) queues.deadlines.set(slot, askAgainAt);
-  void answer.then((cause) => {
-    const known = new KnownCause(cause);
-    for (const [i, slot] of slots.entries()) {
-      // The lease may have been settled or extended meanwhile.
-      if (groupedQueue.nodeHolders?.get(slot) !== holders[i] || queues.deadlines.of(slot) !== askAgainAt)
-        continue;
-      setHolder(groupedQueue, slot, known);
-      queues.deadlines.set(slot, clock.now());
-    }
-    scheduler.runDue();
-  });
 }

@@ -17,6 +17,8 @@ import type { LeaseToken, SettleRequest, SettleResult } from '../../queue-types.
 import { reportAcked, reportNacked } from '../reports/deliveries.js';
 import { isReporting } from '../reports/reporting.js';
 import { noteRenewed } from './lease-expiry.js';
+import type { Arrival } from '../../call-types.js';
+import type { OverdueLeases } from './overdue-leases.js';
 
 /** The leases of one queue that a call settles. */
 interface Batch {
@@ -54,6 +56,7 @@ interface Parts {
   readonly mover: Mover;
   readonly lapsed: LapsedLeases;
   readonly returns: Returns;
+  readonly overdue: OverdueLeases;
 }
 
 const NOTHING_REFUSED: SettleResult = { refused: [] };
@@ -70,6 +73,7 @@ export class Settlements {
   readonly #mover: Mover;
   readonly #lapsed: LapsedLeases;
   readonly #returns: Returns;
+  readonly #overdue: OverdueLeases;
 
   constructor(core: CoreContext, parts: Parts) {
     this.#core = core;
@@ -78,18 +82,20 @@ export class Settlements {
     this.#mover = parts.mover;
     this.#lapsed = parts.lapsed;
     this.#returns = parts.returns;
+    this.#overdue = parts.overdue;
   }
 
-  /** The slot of a token's message, or -1 if the token is no longer valid. */
-  slotOf(token: LeaseToken): number {
+  /** The slot of a token's message, or -1 if the token was no longer valid when its call arrived. */
+  slotOf(token: LeaseToken, arrival: Arrival): number {
     const queue = this.#core.queues.byName.get(token.channel);
-    return queue === undefined ? -1 : this.#slotIn(queue.groupedQueue, token);
+    return queue === undefined ? -1 : this.#slotIn(queue.groupedQueue, token, arrival);
   }
 
-  #slotIn(groupedQueue: GroupedQueue, token: LeaseToken): number {
+  #slotIn(groupedQueue: GroupedQueue, token: LeaseToken, arrival: Arrival): number {
     if (token.sequence < groupedQueue.rewoundBelow) return -1;
     const slot = groupedQueue.inFlight.get(token.sequence);
-    return slot !== undefined && this.#core.queues.table.count(slot) === token.attempt ? slot : -1;
+    if (slot === undefined || this.#core.queues.table.count(slot) !== token.attempt) return -1;
+    return this.#overdue.isLate(groupedQueue, slot, arrival) ? -1 : slot;
   }
 
   settle(request: SettleRequest): Promise<SettleResult> {
@@ -109,7 +115,7 @@ export class Settlements {
         channel = token.channel;
         groupedQueue = this.#core.queues.byName.get(channel)?.groupedQueue;
       }
-      let slot = groupedQueue === undefined ? -1 : this.#slotIn(groupedQueue, token);
+      let slot = groupedQueue === undefined ? -1 : this.#slotIn(groupedQueue, token, request);
       let holder = groupedQueue;
       if (slot < 0 && groupedQueue !== undefined && request.late === true) {
         slot = this.#lateSlot(groupedQueue, token, request);
@@ -135,7 +141,7 @@ export class Settlements {
     // A repeated token is settled once, because `#apply` removes duplicate slots.
     if (batch !== undefined) this.#apply(batch, request, later);
     if (request.inOrder === 'refuse' && settlement.kind === 'ack') {
-      for (const [i, token] of tokens.entries()) if (this.slotOf(token) >= 0) refused.push(i);
+      for (const [i, token] of tokens.entries()) if (this.slotOf(token, request) >= 0) refused.push(i);
       refused.sort((a, b) => a - b);
     }
     const result = refused.length === 0 ? NOTHING_REFUSED : this.#refusal(request, refused, isDurableAck);
@@ -149,7 +155,11 @@ export class Settlements {
   }
 
   #lateSlot(groupedQueue: GroupedQueue, token: LeaseToken, { settlement: { kind } }: SettleRequest): number {
-    if (kind === 'ack') return this.#lapsed.slotOf(groupedQueue, token);
+    if (kind === 'ack') {
+      // An overdue lease stands for a message that has gone back to its queue, and has not been delivered again.
+      const overdue = this.#slotIn(groupedQueue, token, {});
+      return overdue >= 0 ? overdue : this.#lapsed.slotOf(groupedQueue, token);
+    }
     return kind === 'nack' || kind === 'extend' ? this.#lapsed.leasedSlotOf(groupedQueue, token) : -1;
   }
 
@@ -194,7 +204,7 @@ export class Settlements {
     const { early } = this.#core.queues;
     if (early.size === 0) return undefined;
     for (const token of tokens) {
-      const delivery = early.at(this.slotOf(token));
+      const delivery = early.at(this.slotOf(token, {}));
       if (delivery !== undefined) return delivery;
     }
     return undefined;
@@ -283,6 +293,7 @@ export class Settlements {
       jumpEnd !== undefined && slots.every((slot) => (store.deadlines.of(slot) ?? 0) > jumpEnd);
     const leaseEndsAt = leaseMs > 0 ? (outlastsJump ? jumpEnd : clock.now()) + leaseMs : 0;
     for (const slot of slots) store.extend(slot, leaseEndsAt);
+    this.#overdue.forget(slots);
     noteRenewed(groupedQueue, slots);
     this.#effects.extend(
       groupedQueue,

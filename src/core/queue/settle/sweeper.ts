@@ -9,6 +9,7 @@ import { offer, postponeExpiry } from '../state/offers.js';
 import { holdsExpiry } from '../state/pauses.js';
 import type { Returns } from './returns.js';
 import { expireLeases } from './lease-expiry.js';
+import type { OverdueLeases } from './overdue-leases.js';
 
 /** Shortest time between two retention checks of a queue. */
 const RETIRE_EVERY_MS = 1000;
@@ -19,16 +20,24 @@ const NOT_DURABLE_RETRY_MS = 10;
 /** The messages that one run of the timer handles. It runs again for the rest. A count keeps runs on a simulated clock repeatable. */
 const MESSAGES_PER_RUN = 4096;
 
+/** For each queue, the deadlines of its leases that are due, by slot. */
+type ExpiredLeases = Map<GroupedQueue, Map<number, number>>;
+
 /** Handles the deadlines of delays, leases, TTLs and retention. */
 export class Sweeper {
   readonly #core: CoreContext;
   readonly #deadLetters: DeadLetters;
   readonly #returns: Returns;
+  readonly #overdue: OverdueLeases;
 
-  constructor(core: CoreContext, parts: { deadLetters: DeadLetters; returns: Returns }) {
+  constructor(
+    core: CoreContext,
+    parts: { deadLetters: DeadLetters; returns: Returns; overdue: OverdueLeases },
+  ) {
     this.#core = core;
     this.#deadLetters = parts.deadLetters;
     this.#returns = parts.returns;
+    this.#overdue = parts.overdue;
   }
 
   /** After a jump of the test clock, everything that was due must have happened. */
@@ -70,19 +79,23 @@ export class Sweeper {
   sweep(now: number, most = this.#messagesPerRun): void {
     const store = this.#core.queues;
     const { table, deadlines } = store;
-    const expired = new Map<GroupedQueue, number[]>();
+    const expired: ExpiredLeases = new Map();
     // Loops, because handling a deadline may set another one that is already due.
     for (let left = most; left > 0 && deadlines.next <= now;) {
       const due = takeDue(deadlines, table, now, left);
-      for (const slot of due) this.#end(slot, now, expired);
-      left -= due.length;
+      for (const [i, slot] of due.slots.entries()) this.#end(slot, due.deadlines[i] as number, now, expired);
+      left -= due.slots.length;
     }
-    for (const [groupedQueue, slots] of expired)
-      expireLeases({ core: this.#core, returns: this.#returns }, groupedQueue, slots);
+    for (const [groupedQueue, leases] of expired)
+      expireLeases(
+        { core: this.#core, returns: this.#returns, overdue: this.#overdue },
+        groupedQueue,
+        leases,
+      );
   }
 
   /** Handles a message's deadline according to its state. `expired` collects the ended leases. */
-  #end(slot: number, now: number, expired: Map<GroupedQueue, number[]>): void {
+  #end(slot: number, deadline: number, now: number, expired: ExpiredLeases): void {
     const store = this.#core.queues;
     const queue = store.byId.get(store.table.queue(slot));
     if (queue === undefined || store.table.sequence(slot) < queue.groupedQueue.rewoundBelow) return;
@@ -97,9 +110,8 @@ export class Sweeper {
       } else this.#join(queue, slot);
     } else if (state === State.ready) this.#expire(queue, slot, now);
     else if (state === State.inFlight) {
-      const slots = expired.get(queue.groupedQueue);
-      if (slots === undefined) expired.set(queue.groupedQueue, [slot]);
-      else slots.push(slot);
+      const leases = expired.get(queue.groupedQueue) ?? new Map<number, number>();
+      expired.set(queue.groupedQueue, leases.set(slot, deadline));
     }
   }
 

@@ -53,7 +53,7 @@ export async function changeAll(
     if (group === undefined) bySeconds.set(seconds, [i]);
     else group.push(i);
   }
-  for (const [seconds, indexes] of bySeconds) {
+  const change = async ([seconds, indexes]: readonly [number, readonly number[]]): Promise<void> => {
     const receipts = indexes.map((i) => changes[i]?.receipt).filter((receipt) => receipt !== undefined);
     const tokens = receipts.map(({ token }) => token);
     const { refused } = await call.services.broker.settle({
@@ -62,9 +62,10 @@ export async function changeAll(
       // A repeated request could end the lease of a receive that followed its first attempt.
       late: !queue.fifo && call.isRepeat !== true,
       durable: runsAtLeader || (seconds === 0 && mayLeavePartition(call.services, queue, tokens)),
+      arrivedAt: call.arrivedAt,
     });
     // The first attempt may have ended these leases.
-    if (seconds === 0 && call.isRepeat === true) continue;
+    if (seconds === 0 && call.isRepeat === true) return;
     for (const at of refused) {
       const receipt = receipts[at];
       const index = indexes[at];
@@ -75,7 +76,9 @@ export async function changeAll(
         'Message does not exist or is not available for visibility timeout change.',
       );
     }
-  }
+  };
+  // They are made together, because a call that waited for the answer to another could miss its lease's end.
+  await Promise.all(Array.from(bySeconds, change));
   return errors;
 }
 

@@ -20,7 +20,7 @@ export class RoutedCalls {
 
   /** Returns the handlers to give to the transports instead of the service's own. */
   wrap(service: RoutedService): ServiceHandlers {
-    const { definition, handlers, targets, waiting, repeatable, emptyAnswers, open } = service;
+    const { definition, handlers, targets, waiting, repeatable, onLeases, emptyAnswers, open } = service;
     if (!this.#options.context.placement.isPartitioned) return handlers;
     return Object.fromEntries(
       Object.entries(handlers).map(([name, handler]) => {
@@ -32,6 +32,7 @@ export class RoutedCalls {
           targetOf: targets[name],
           waits: waiting?.has(name) === true,
           isRepeatable: repeatable?.has(name) === true,
+          actsOnLeases: onLeases?.has(name) === true,
           emptyAnswer: emptyAnswers?.[name],
         };
         this.#methods.set(method.path, routed);

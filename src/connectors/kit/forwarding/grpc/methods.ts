@@ -44,6 +44,8 @@ export interface RoutedService {
   readonly waiting?: ReadonlySet<string>;
   /** Unary methods that may run twice, so that they are repeated if their leader fails. Calls to the controller never are. */
   readonly repeatable?: ReadonlySet<string>;
+  /** Unary methods that act on the leases of the queue that is their routing target. See `LeaseCalls`. */
+  readonly onLeases?: ReadonlySet<string>;
   /** By method name: the answer to a long poll that a drain ends. Without one, the call fails. */
   readonly emptyAnswers?: Readonly<Record<string, unknown>>;
   /** Methods that are answered locally even while the cluster is unavailable. */
@@ -55,6 +57,7 @@ export interface RoutedMethod extends MethodDefinition {
   readonly targetOf: TargetOf | undefined;
   readonly waits: boolean;
   readonly isRepeatable: boolean;
+  readonly actsOnLeases: boolean;
   readonly emptyAnswer: unknown;
 }
 

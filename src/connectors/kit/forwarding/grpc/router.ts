@@ -11,6 +11,7 @@ import { RecordStream } from './record-stream.js';
 import { decodeStatus, encodeHead, joinRecords, Kind, RecordReader, type CallRecord } from './records.js';
 import { takingFrom } from '../../../../transport/net/consumer-connection.js';
 import { Window } from './window.js';
+import { DatedCall } from './dated-call.js';
 
 const FORWARDED_METADATA = ['authorization', 'grpc-timeout'] as const;
 
@@ -59,7 +60,8 @@ export class Router {
     const ended = new AbortController();
     call.on('cancelled', () => ended.abort());
     if (method.kind !== 'unary') (call as Bidi).on('close', () => ended.abort());
-    const held = method.kind === 'bidi' ? new HeldCall(call as Bidi, this.#refusal) : (call as Unary);
+    const held =
+      method.kind === 'bidi' ? new HeldCall(call as Bidi, this.#refusal) : this.#dated(method, call as Unary);
     this.#routePending({ method, call: held, ended }, isAuthenticated).catch((caught: unknown) => {
       if (!ended.signal.aborted) held.fail(this.#refusal(caught));
     });
@@ -73,6 +75,17 @@ export class Router {
   stop(): void {
     this.#forwarder.stop();
     this.#server.stop();
+  }
+
+  /** Keeps the leases that a call acts on from ending until it has its answer. */
+  #dated(method: RoutedMethod, call: Unary): Unary {
+    const target = method.actsOnLeases ? targetOf(method, call.request) : undefined;
+    if (typeof target !== 'object' || !('queue' in target)) return call;
+    const { leaseCalls } = this.#options.context.placement;
+    const arrival = leaseCalls.arrival();
+    const dated = new DatedCall(call, arrival);
+    void leaseCalls.run(target.queue, () => dated.ended, arrival);
+    return dated;
   }
 
   /** An unauthenticated call is never forwarded. The local handler rejects it, so the client learns nothing about the cluster. */
@@ -185,7 +198,8 @@ export class Router {
     const connection =
       takes || this.#options.context.clients?.hasRules === true ? metadata.connection?.() : undefined;
     if (takes) takingFrom(target.queue, connection);
-    return encodeHead({ path: method.path, site: target, peerName: metadata.peerName, connection, fields });
+    const { peerName, arrivedAt } = metadata;
+    return encodeHead({ path: method.path, site: target, peerName, connection, fields, arrivedAt });
   }
 
   readonly #refusal = (caught: unknown): GrpcStatus => {

@@ -12,12 +12,13 @@ export const renewLock: ManagementOperation = {
     const tokens = leasesIn(context, request);
     const leaseMs = endpoint.entity.lockMs;
     const { clock } = peer.context;
-    const endsAt = of.timestamp(inClientTime(clock, afterJump(clock) + leaseMs));
     const { refused } = await endpoint.client.broker.settle({
       tokens,
       settlement: { kind: 'extend', leaseMs },
     });
     if (refused.length > 0) throw lockLost(endpoint);
+    // The renewal may have waited for a leader, and counts from when it took effect.
+    const endsAt = of.timestamp(inClientTime(clock, afterJump(clock) + leaseMs));
     return {
       expirations: of.array(
         'timestamp',

@@ -49,7 +49,7 @@ export const updateDisposition: ManagementOperation = {
     }
     // One refusal is the answer for all tokens, so several are settled together or not at all.
     const settlement = tokens.length === 1 ? plainSettlementOf(disposition) : undefined;
-    if (settlement === undefined) await commitSettlements(endpoint, tokens, disposition);
+    if (settlement === undefined) await commitSettlements(peer, endpoint, tokens, disposition);
     else {
       const { refused } = await underLock(
         endpoint,

@@ -1,0 +1,92 @@
+import type { Arrival } from '../../core/call-types.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import type { LeaseCalls } from '../../core/ports/lease-calls.js';
+import type { CatalogAccess } from '../catalog/catalog-access.js';
+import type { ChannelKind } from '../catalog/records.js';
+import { pause } from '../held-calls.js';
+import { NodePauses, type NodePausesParts } from './node-pauses.js';
+
+/** How often a node checks whether it has caught up after a pause. */
+const POLL_MS = 50;
+
+export interface ArrivedCallsParts extends NodePausesParts {
+  readonly access: Pick<CatalogAccess, 'catalog' | 'isCurrent'>;
+}
+
+/** The channels whose leases a call acts on. */
+export interface LeaseScope {
+  readonly kind: ChannelKind;
+  readonly of: readonly { readonly channel: ChannelName }[];
+}
+
+interface OpenCall extends LeaseScope {
+  readonly arrivedAt: number;
+  readonly answer: Promise<unknown>;
+}
+
+/** Dates the calls on leases that reach this node, and keeps them until they are answered. See `LeaseCalls`. */
+export class ArrivedCalls implements LeaseCalls {
+  readonly #parts: ArrivedCallsParts;
+  readonly #open = new Set<OpenCall>();
+  readonly #pauses: NodePauses;
+
+  constructor(parts: ArrivedCallsParts) {
+    this.#parts = parts;
+    this.#pauses = new NodePauses(parts);
+  }
+
+  get isCatchingUp(): boolean {
+    return this.#pauses.pausedSince !== undefined;
+  }
+
+  /** A request that is read just after a pause may have waited in its socket or its connector since the pause began. */
+  arrival(): { readonly arrivedAt: number } {
+    return { arrivedAt: this.#pauses.readsBacklogSince ?? this.#parts.messageClock.now() };
+  }
+
+  run<T>(queue: ChannelName, call: (arrival: Arrival) => Promise<T>, arrival: Arrival = {}): Promise<T> {
+    return this.runIn({ kind: 'queue', of: [{ channel: queue }] }, arrival, call);
+  }
+
+  /** A call that has come from another node, or has taken earlier steps, keeps its `arrivedAt`. */
+  runIn<T>({ kind, of }: LeaseScope, given: Arrival, call: (arrival: Arrival) => Promise<T>): Promise<T> {
+    const arrival = given.arrivedAt === undefined ? this.arrival() : { arrivedAt: given.arrivedAt };
+    const answer = call(arrival);
+    const open = { kind, of, arrivedAt: arrival.arrivedAt, answer };
+    const close = (): void => void this.#open.delete(open);
+    this.#open.add(open);
+    answer.then(close, close);
+    return answer;
+  }
+
+  answered(queue: ChannelName): Promise<void> | undefined {
+    return this.answeredIn(this.#partitionOf('queue', queue));
+  }
+
+  /** Like `answered`, for a partition. */
+  answeredIn(partition: number | undefined): Promise<void> | undefined {
+    if (this.isCatchingUp) return pause(this.#parts.clock, POLL_MS).then(() => this.answeredIn(partition));
+    const answers = this.#openIn(partition).map(({ answer }) => answer);
+    return answers.length === 0 ? undefined : Promise.allSettled(answers).then(() => undefined);
+  }
+
+  /** The earliest time at which a call on this partition's leases can have arrived that has no answer yet. */
+  earliestIn(partition: number): number {
+    const unread = this.#pauses.pausedSince ?? this.#parts.messageClock.now();
+    return this.#openIn(partition).reduce((earliest, one) => Math.min(earliest, one.arrivedAt), unread);
+  }
+
+  close(): void {
+    this.#pauses.close();
+  }
+
+  #openIn(partition: number | undefined): readonly OpenCall[] {
+    return [...this.#open].filter(({ kind, of }) =>
+      of.some(({ channel }) => this.#partitionOf(kind, channel) === partition),
+    );
+  }
+
+  #partitionOf(kind: ChannelKind, channel: ChannelName): number | undefined {
+    return this.#parts.access.catalog.find(kind, channel)?.partition;
+  }
+}

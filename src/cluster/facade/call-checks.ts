@@ -1,0 +1,85 @@
+import { ByteReader, ByteWriter } from '../../base/bytes.js';
+import { deferred } from '../../base/deferred.js';
+import type { Log } from '../../base/log.js';
+import { BrokerError } from '../../core/errors.js';
+import type { Leadership } from '../../core/ports/leadership.js';
+import type { Coordinator } from '../contract.js';
+import { announces, type NodeFeature } from '../features.js';
+import { pause, type Patience } from '../held-calls.js';
+import type { Links } from '../remote/links.js';
+import type { ArrivedCalls } from './arrived-calls.js';
+import { CLAIM_WAIT_SHARE } from './reclaims.js';
+
+const SERVICE = 'arrived-calls' satisfies NodeFeature;
+/** How often a waiting leader checks the members and its leadership, and asks a member again that it could not reach. */
+const POLL_MS = 50;
+
+export interface CallChecksParts extends Patience {
+  readonly coordinator: Coordinator;
+  readonly links: Links;
+  readonly arrived: Pick<ArrivedCalls, 'answeredIn'>;
+  readonly log: Log;
+}
+
+/** Both sides of the call with which a leader waits for the calls on leases that have reached the nodes. */
+export class CallChecks {
+  readonly #parts: CallChecksParts;
+
+  constructor(parts: CallChecksParts) {
+    this.#parts = parts;
+    parts.links.serve(SERVICE, async (body) => {
+      await parts.arrived.answeredIn(new ByteReader(body).varint());
+      return new Uint8Array(0);
+    });
+  }
+
+  /** See `ExpiryRoundsParts.awaitNodes`. A node gets as long as for its claim, and the time of this leader's own pauses does not count. */
+  async awaitNodes(partition: number, leadership: Leadership, signal: AbortSignal): Promise<void> {
+    const { coordinator, clock, waitMs, log } = this.#parts;
+    const isMember = (id: string): boolean =>
+      id === coordinator.self.id || coordinator.members().some((one) => one.id === id);
+    // While the node lease is in doubt, so is the list of members.
+    while (!leadership.held && !signal.aborted) await pause(clock, POLL_MS);
+    const others = coordinator.members().filter((one) => announces(one, SERVICE));
+    const awaited = new Set([coordinator.self.id, ...others.map(({ id }) => id)]);
+    let woken = deferred<undefined>();
+    for (const id of awaited)
+      void this.#ask(id, partition, () => awaited.has(id)).then(() => {
+        if (awaited.delete(id) && awaited.size === 0) woken.resolve(undefined);
+      });
+    let leftMs = waitMs * CLAIM_WAIT_SHARE;
+    while (!signal.aborted && (!leadership.held || (awaited.size > 0 && leftMs > 0))) {
+      const timer = clock.after(POLL_MS, () => woken.resolve(undefined));
+      await woken.promise;
+      timer.cancel();
+      woken = deferred();
+      if (!leadership.held) continue;
+      leftMs -= POLL_MS;
+      for (const id of awaited) if (!isMember(id)) awaited.delete(id);
+    }
+    if (awaited.size > 0 && !signal.aborted)
+      log.warn('Gave up on nodes whose calls have not reached a leader; ending the leases that are due', {
+        partition,
+        members: [...awaited].join(', '),
+      });
+    awaited.clear();
+  }
+
+  /** Never rejects. */
+  async #ask(id: string, partition: number, isAwaited: () => boolean): Promise<unknown> {
+    const { coordinator, arrived, links, clock } = this.#parts;
+    if (id === coordinator.self.id) return arrived.answeredIn(partition);
+    const w = new ByteWriter(8);
+    w.varint(partition);
+    while (isAwaited()) {
+      try {
+        return await links.call({ id }, SERVICE, w.buffer.subarray(0, w.length));
+      } catch (caught) {
+        // It is starting or stopping, and has no clients.
+        if (BrokerError.from((caught as Error).cause).errorCode === 'missing-service') break;
+        await pause(clock, POLL_MS);
+      }
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,28 @@
+import type { Arrival } from '../call-types.js';
+import type { ChannelName } from '../channel-name.js';
+
+/**
+ * The calls on leases and locks that have reached this node, and have no answer yet. While one waits, its queue's leader ends no lease.
+ * `Broker` notes its own calls, so a connector needs this only for a call that it forwards or makes in several steps, and for a timer of
+ * its own. See docs/adr/0101.
+ */
+export interface LeaseCalls {
+  /** The arrival of a request that the connector has just read. */
+  arrival(): Arrival;
+  /** Runs a client's call on a queue's leases. `call` must pass the arrival on to the broker. */
+  run<T>(queue: ChannelName, call: (arrival: Arrival) => Promise<T>, arrival?: Arrival): Promise<T>;
+  /** Resolves when the calls on a queue's partition that have arrived so far are answered. Undefined if there is none. Never rejects. */
+  answered(queue: ChannelName): Promise<void> | undefined;
+  /** Whether this node has just been paused, so that requests may have arrived which it has yet to read. */
+  readonly isCatchingUp: boolean;
+}
+
+const NOW: Arrival = {};
+
+/** Without partitions, every call takes effect when it arrives. */
+export const IMMEDIATE_CALLS: LeaseCalls = {
+  arrival: () => NOW,
+  run: (_queue, call) => call(NOW),
+  answered: () => undefined,
+  isCatchingUp: false,
+};
