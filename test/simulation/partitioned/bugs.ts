@@ -17,6 +17,7 @@ import { Addresses } from '../../../src/core/outbox/addresses.js';
 import { RecordType } from '../../../src/core/records/records.js';
 import { ENTRY_HEADER_BYTES } from '../../../src/core/ports/journal.js';
 import { CallOutcomes } from '../../../src/core/records/call-outcomes.js';
+import { CallChecks } from '../../../src/cluster/facade/call-checks.js';
 
 /** The simulation takes one step in each tick. */
 const TICKS_LATER = 20;
@@ -39,6 +40,8 @@ export function patch<T, K extends keyof T>(
  * that removes it.
  */
 export const BUGS = {
+  'a leader ends leases without waiting for the calls that have reached other nodes': () =>
+    patch(CallChecks, 'awaitNodes', () => () => Promise.resolve()),
   'an outbox message is acknowledged before it is durable in its target': () =>
     patch(
       OwnPartition,

@@ -5,12 +5,14 @@ import { Violation } from '../history.js';
 import { FAN_OUT_KIND, SUBSCRIBED, TAP, TOPIC } from './channels.js';
 import type { PartitionedProcess } from './node.js';
 import type { PartitionedWorld } from './world.js';
+import type { Coordinator } from '../../../src/cluster/contract.js';
 
 /** A node with the state that connectors keep on it for as long as it runs: a log's fan-out and a waiting consumer. */
 export class Member {
   readonly name: string;
   readonly node: ClusterNode;
   readonly process: PartitionedProcess;
+  readonly coordinator: Coordinator;
   /** Whether the node accepts client calls. */
   isServing = false;
   /** How many messages its consumer of `TAP` has received. Its credit is one. */
@@ -19,7 +21,8 @@ export class Member {
   #consumer: Consumer | undefined;
   #isDraining = false;
 
-  constructor(world: PartitionedWorld, process: PartitionedProcess, node: ClusterNode) {
+  constructor(world: PartitionedWorld, process: PartitionedProcess, node: ClusterNode, coordinator: Coordinator) {
+    this.coordinator = coordinator;
     this.#world = world;
     this.process = process;
     this.node = node;

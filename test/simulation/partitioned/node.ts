@@ -17,6 +17,7 @@ import type { ClockFaults } from '../../support/simulated/time.js';
 import { BaseProcess, LIMITS, START_AGAIN_MS, TIMES } from '../base-process.js';
 import { Member } from './member.js';
 import type { PartitionedWorld } from './world.js';
+import type { Log } from '../../../src/base/log.js';
 
 /** Shorter than the time after which a stopping process is killed. */
 const GRACE_MS = 400;
@@ -149,7 +150,7 @@ export class PartitionedProcess extends BaseProcess {
           if (this.#world.connectorsOf === undefined) joined.lead();
         },
       });
-      const member = new Member(this.#world, this, node);
+      const member = new Member(this.#world, this, node, coordinator);
       this.#connectors = this.#world.connectorsOf?.({ member, election, coordinator, bus });
       await this.#serve(member, Promise.race([this.#stopAsked.promise, election.lost, restart.promise]));
     } catch (error) {
@@ -200,7 +201,12 @@ export class PartitionedProcess extends BaseProcess {
     const { clock } = this;
     const { monotonicMs } = clock;
     const { journals, largeBytes, catalogSliceEntries, random } = this.#world;
-    const log = this.#world.logOf(coordinator.self.id);
+    const own = this.#world.logOf(coordinator.self.id);
+    const warn: Log['warn'] = (message, fields) => {
+      this.#world.inTime.logged(message);
+      own.warn(message, fields);
+    };
+    const log = { ...own, warn };
     const node: ClusterNode = new ClusterNode({
       coordinator,
       bus,

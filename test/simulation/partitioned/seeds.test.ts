@@ -13,14 +13,15 @@ const tell = SEEDS === 1 ? (line: string): void => void process.stdout.write(`${
 describe('a cluster with several partitions in which everything goes wrong', () => {
   it(`keeps its guarantees, ${SEEDS} seeds`, async () => {
     if (SEEDS > 1) withoutStacks();
-    const total = { confirmed: 0, acknowledged: 0, moved: 0, remade: 0 };
+    const total = { confirmed: 0, acknowledged: 0, moved: 0, remade: 0, overdue: 0 };
     for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
       try {
-        const { ledger, remakes } = await new PartitionedWorld({ seed, tell }).run();
+        const { ledger, remakes, inTime } = await new PartitionedWorld({ seed, tell }).run();
         total.confirmed += ledger.history.confirmed;
         total.acknowledged += ledger.history.acknowledged;
         total.moved += ledger.moved;
         total.remade += remakes.rounds;
+        total.overdue += inTime.overdue;
       } catch (error) {
         throw new Error(`seed ${seed} (${repeatAlone(seed)} runs it alone)`, { cause: error });
       }
@@ -30,6 +31,7 @@ describe('a cluster with several partitions in which everything goes wrong', () 
     expect(total.confirmed).toBeGreaterThan(SEEDS * 50);
     expect(total.acknowledged).toBeGreaterThan(SEEDS * 50);
     expect(total.moved).toBeGreaterThan(SEEDS * 3);
+    console.log(total);
     expect(total.remade).toBeGreaterThan(SEEDS * 2);
   });
 });

@@ -187,8 +187,8 @@ export class Traffic {
       waitMs: 100,
       dispatchMode,
     });
-    const [keys, tokens] = [found.map(keyOf), found.map(tokenOf)];
-    if (keys.length > 0 && (await change())) await this.#settleSo(keys, tokens, settlement);
+    const keys = found.map(keyOf);
+    if (keys.length > 0 && (await change())) await this.#settleSo(keys, found, settlement);
   }
 
   async consume(): Promise<void> {
@@ -196,10 +196,14 @@ export class Traffic {
     const member = await this.#calls.anyMember();
     await this.#calls.make(member, 'consume', async (broker) => {
       await member.node.placement.current();
+      const received = this.#world.inTime.receiving(member);
       const consumer = broker.consume({
         ...this.#terms(),
         credit: 1 + random.below(6),
-        onDeliveries: (deliveries) => this.#calls.supervise(this.#settle(deliveries)),
+        onDeliveries: (deliveries) => {
+ received(deliveries);
+ this.#calls.supervise(this.#settle(deliveries));
+ },
         onCancel: (reason) => member.cancelled(reason),
       });
       await new Promise<void>((resolve) => member.process.clock.after(50 + random.below(400), resolve));
@@ -209,26 +213,24 @@ export class Traffic {
 
   async #receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
     const member = await this.#calls.anyMember();
-    return (
-      (await this.#calls.make(member, `receive of ${request.channel}`, (broker) =>
-        broker.receive(request),
-      )) ?? []
-    );
+    const received = this.#world.inTime.receiving(member);
+    const deliveries = await this.#calls.make(member, `receive of ${request.channel}`, (broker) => broker.receive(request));
+    received(deliveries ?? []);
+    return deliveries ?? [];
   }
 
   async #settle(deliveries: readonly Delivery[]): Promise<void> {
     const { random } = this.#world;
     // Read the keys now, because the bodies must not be kept.
     const keys = deliveries.map(keyOf);
-    const tokens = deliveries.map(tokenOf);
-    if (tokens[0] === undefined || random.chance(0.1)) return;
+    if (deliveries[0] === undefined || random.chance(0.1)) return;
     await this.#calls.pause(random.below(random.chance(0.3) ? 300 : 5));
-    await this.#settleSo(keys, tokens, this.#settlementFor(tokens[0].channel));
+    await this.#settleSo(keys, deliveries, this.#settlementFor(deliveries[0].channel));
   }
 
   async #settleSo(
     keys: readonly string[],
-    tokens: readonly LeaseToken[],
+    deliveries: readonly Delivery[],
     settlement: Settlement,
   ): Promise<void> {
     const member = await this.#calls.anyMember();
@@ -236,9 +238,13 @@ export class Traffic {
     if (kind === 'ack') this.#ledger.ackAsked(keys);
     if (kind === 'move' || kind === 'reject') this.#ledger.mayLeave(keys);
     const durable = this.#world.random.chance(0.7);
-    const result = await this.#calls.make(member, `${kind} of ${keys.join()}`, (broker) =>
-      broker.settle({ tokens, settlement, durable }),
+    const what = `${kind} of ${keys.join()}`;
+    const check = this.#world.inTime.settling(member, deliveries, what);
+    const result = await this.#calls.make(member, what, (broker) =>
+      broker.settle({ tokens: deliveries.map(tokenOf), settlement, durable }),
     );
+    // A wrong clock is corrected, so the check cannot read it.
+    if (result !== undefined && this.#world.wrongClock === undefined) check(result.refused);
     if (result === undefined || !durable) return;
     const done = keys.filter((_, i) => !result.refused.includes(i));
     if (kind === 'ack') this.#ledger.acked(done);

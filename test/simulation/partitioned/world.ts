@@ -24,6 +24,7 @@ import { Outage } from './outage.js';
 import { Remakes } from './remakes.js';
 import { Traffic } from './traffic.js';
 import { WrongClock } from './wrong-clock.js';
+import { InTime } from './in-time.js';
 
 /** How long faults are injected, and the longest pause between two client jobs. */
 const TROUBLE_MS = 3_000;
@@ -54,6 +55,7 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
   readonly catalogs: Catalogs | undefined = new Catalogs();
   readonly ledger = new Ledger();
   readonly calls = new Calls(this);
+  readonly inTime = new InTime(this);
   /** The queues whose messages the ledger tracks. */
   readonly queues: ChannelName[] = [WORK, DEAD, PLAIN, FIFO, ON_CONTROLLER];
   readonly remakes = new Remakes(this);
@@ -126,6 +128,7 @@ export class PartitionedWorld extends BaseWorld<PartitionedProcess> {
   }
 
   protected check(): void {
+    this.inTime.readClocks();
     let held = 0;
     for (const { process } of this.machines) {
       const member = process?.isPaused === false ? process.member : undefined;

@@ -1,0 +1,71 @@
+import type { Delivery } from '../../../src/core/queue-types.js';
+import { Violation } from '../history.js';
+import type { Member } from './member.js';
+import type { PartitionedWorld } from './world.js';
+
+/** What a leader logs when it no longer waits for a node that is still a member. */
+const GAVE_UP = /^Gave up on /;
+
+/**
+ * Checks that a settlement is accepted if it reaches a node before its lease ends on any clock, however long it then waits. The nodes that
+ * deliver and settle the message must stay in the cluster, and no leader may have given up on a node meanwhile.
+ */
+export class InTime {
+  /** The settlements that were checked and had no answer until their leases were due. */
+  overdue = 0;
+  readonly #world: PartitionedWorld;
+  /** The latest time that any clock has shown. */
+  #latest = 0;
+  #giveUps = 0;
+  /** For each delivery: whether its node has stayed. */
+  readonly #deliveries = new WeakMap<Delivery, () => boolean>();
+
+  constructor(world: PartitionedWorld) {
+    this.#world = world;
+  }
+
+  /** Call after every step. */
+  readClocks(): void {
+    for (const { process } of this.#world.machines)
+      if (process !== undefined) this.#latest = Math.max(this.#latest, process.clock.now());
+  }
+
+  logged(message: string): void {
+    if (GAVE_UP.test(message)) this.#giveUps++;
+  }
+
+  /** Call before a receive or a consumer begins. Returns the function that notes its deliveries. */
+  receiving(member: Member): (deliveries: readonly Delivery[]) => void {
+    const hasStayed = this.#watch(member);
+    return (deliveries) => deliveries.forEach((one) => this.#deliveries.set(one, hasStayed));
+  }
+
+  /** Call before the first settlement of these deliveries. Returns the function that checks its answer. */
+  settling(member: Member, deliveries: readonly Delivery[], what: string): (refused: readonly number[]) => void {
+    this.readClocks();
+    const arrivedAt = this.#latest;
+    const hasStayed = this.#watch(member);
+    return (refused) => {
+      for (const [i, delivery] of deliveries.entries()) {
+        const { leaseEndsAt = 0 } = delivery;
+        if (leaseEndsAt <= arrivedAt || !hasStayed() || this.#deliveries.get(delivery)?.() !== true) continue;
+        if (leaseEndsAt <= member.process.clock.now()) this.overdue++;
+        if (refused.includes(i))
+          throw new Violation(`${what} at ${member.name} was ${leaseEndsAt - arrivedAt} ms early, and is refused`);
+      }
+    };
+  }
+
+  #watch(member: Member): () => boolean {
+    const { coordinator } = member;
+    const { term } = coordinator.leaseTerm;
+    const hadLease = coordinator.hasLease !== false;
+    const giveUps = this.#giveUps;
+    return () =>
+      hadLease &&
+      member.answers &&
+      coordinator.hasLease !== false &&
+      coordinator.leaseTerm.term === term &&
+      this.#giveUps === giveUps;
+  }
+}
