@@ -2,10 +2,10 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { clusterMissing } from '../rig/deployments/cluster.js';
 import { PROTOCOLS } from '../rights/protocols.js';
 import { SCALE } from '../support/harness/switches.js';
-import { FailoverCluster, FAULTS } from './faults.js';
+import { FailoverCluster, FAULTS, outlastLeases } from './faults.js';
 import { COVERAGE } from './operations.js';
 import { runRound } from './round.js';
-import type { Case } from './trial.js';
+import { ENDING_LEASE_MS, LEASE_MS, type Case } from './trial.js';
 
 const isWhole = SCALE >= 1;
 const faults = isWhole
@@ -13,9 +13,22 @@ const faults = isWhole
   : (['a leader that crashes while it stores the call'] as const);
 
 const titles = new Map<Case, string>();
-for (const [protocol, { cases }] of Object.entries(COVERAGE))
-  for (const one of cases.filter(({ isSlow }, i) => isWhole || (i % 2 === 0 && !isSlow)))
+const sample: Case[] = [];
+for (const [protocol, { cases }] of Object.entries(COVERAGE)) {
+  for (const one of cases)
     titles.set(one, `${protocol} ${one.operations.join(', ')}${one.how ? ` (${one.how})` : ''}`);
+  sample.push(...cases.filter(({ isSlow }, i) => isWhole || (i % 2 === 0 && !isSlow)));
+}
+
+const rounds = [
+  ...faults.map((name) => ({ name, fault: FAULTS[name], cases: sample, leaseMs: LEASE_MS })),
+  {
+    name: 'a pause that outlasts its lease',
+    fault: outlastLeases,
+    cases: [...titles.keys()].filter(({ beatsDeadline }) => beatsDeadline),
+    leaseMs: ENDING_LEASE_MS,
+  },
+];
 
 it.each(PROTOCOLS)('$name has a case or a reason for every operation', ({ name, operations }) => {
   const { cases = [], without = {} } = COVERAGE[name] ?? {};
@@ -42,16 +55,16 @@ describe.skipIf(clusterMissing !== undefined)('a client of a living node gets th
   });
   afterAll(() => cluster.close());
 
-  describe.each(faults)('%s', (fault) => {
+  describe.each(rounds)('$name', ({ fault, cases, leaseMs }) => {
     let errors: ReadonlyMap<Case, Error>;
     beforeAll(async () => {
       await cluster.start();
-      errors = await runRound(cluster, fault, [...titles.keys()]);
+      errors = await runRound(cluster, fault, cases, leaseMs);
       if (errors.size > 0) console.log(await cluster.describe());
     });
 
-    for (const [one, title] of titles)
-      it(title, () => {
+    for (const one of cases)
+      it(titles.get(one)!, () => {
         if (errors.has(one)) throw errors.get(one)!;
       });
   });

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster, type ClusterOptions } from '../rig/deployments/cluster.js';
 import type { BrokerNode } from '../rig/deployments/deployment.js';
+import { ENDING_LEASE_MS } from './trial.js';
 
 /** Well above the time for which a program is frozen. */
 const NODE_LEASE_MS = 5_000;
@@ -39,7 +40,7 @@ export class FailoverCluster extends Cluster {
 }
 
 /** It begins while `leader` is frozen, and the calls wait in its socket. */
-type Fault = (leader: BrokerNode, cluster: Cluster) => Promise<void>;
+export type Fault = (leader: BrokerNode, cluster: Cluster) => Promise<void>;
 
 export const FAULTS = {
   async 'a hand-over'(leader) {
@@ -68,3 +69,12 @@ export const FAULTS = {
     server!.start();
   },
 } satisfies Record<string, Fault>;
+
+/** The leader crashes, and the only node that could follow it is frozen until every lease has ended. */
+export const outlastLeases: Fault = async (leader, { nodes }) => {
+  const successor = nodes.slice(1).find((node) => node !== leader)!;
+  successor.signal('SIGSTOP');
+  await leader.end();
+  await sleep(ENDING_LEASE_MS);
+  successor.signal('SIGCONT');
+};

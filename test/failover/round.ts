@@ -2,8 +2,8 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Cluster } from '../rig/deployments/cluster.js';
-import { FAULTS } from './faults.js';
-import { LEASE_MS, Trial, type Case } from './trial.js';
+import type { Fault } from './faults.js';
+import { Trial, type Case } from './trial.js';
 
 /** How long the calls have to reach the frozen leader, and those that need none to be answered. */
 const FROZEN_MS = { min: 700, max: 2_500 };
@@ -13,20 +13,21 @@ const PREPARED_AT_ONCE = 12;
 
 let trials = 0;
 
-async function prepare(cluster: Cluster, one: Case, signal: AbortSignal) {
+async function prepare(cluster: Cluster, one: Case, leaseMs: number, signal: AbortSignal) {
   const node = cluster.nodes[0]!;
   const name = `trial-${++trials}`;
   const client = await one.protocol.connect(node, signal);
-  await client.create(name, { leaseMs: LEASE_MS, ...one.queue });
-  const trial = new Trial(one, { name, client, node, signal });
+  await client.create(name, { leaseMs, ...one.queue });
+  const trial = new Trial(one, { name, client, node, signal, leaseMs });
   return { trial, call: await one.prepare(trial) };
 }
 
 /** Returns the first error of each case that has failed. */
 export async function runRound(
   cluster: Cluster,
-  fault: keyof typeof FAULTS,
+  fault: Fault,
   cases: readonly Case[],
+  leaseMs: number,
 ): Promise<ReadonlyMap<Case, Error>> {
   const over = new AbortController();
   const { signal } = over;
@@ -45,7 +46,7 @@ export async function runRound(
     const prepareRest = async (): Promise<void> => {
       for (const one of left)
         await step(one, 'The preparation', async () =>
-          prepared.set(one, await prepare(cluster, one, signal)),
+          prepared.set(one, await prepare(cluster, one, leaseMs, signal)),
         );
     };
     await Promise.all(Array.from({ length: PREPARED_AT_ONCE }, prepareRest));
@@ -69,7 +70,7 @@ export async function runRound(
       if (one.waits === undefined && answered.has(one))
         errors.set(one, new Error('The call was not in flight at the fault'));
     }
-    await FAULTS[fault](leader, cluster);
+    await fault(leader, cluster);
     await Promise.all(calls);
 
     await Promise.all(

@@ -16,6 +16,8 @@ import { Patience } from '../rig/patience.js';
 export const LEASE_MS = 300_000;
 /** For a receive that is forwarded whole. If its answer is lost, its messages return only when their lease ends. */
 export const SHORT_LEASE_MS = 10_000;
+/** For the round in which leases end while the calls wait. It must outlast the preparation of all cases. */
+export const ENDING_LEASE_MS = 15_000;
 const POLL_MS = 250;
 const ARRIVAL_MS = 30_000;
 
@@ -28,6 +30,8 @@ interface Traits {
   readonly waits?: 'never' | 'maybe';
   /** It may have to wait for `SHORT_LEASE_MS`, so the sample leaves it out. */
   readonly isSlow?: boolean;
+  /** It settles or renews a lease with a deadline, so it also runs with a lease that ends while it waits. */
+  readonly beatsDeadline?: true;
   /** How long one receive waits. */
   readonly pollMs?: number;
   readonly queue?: QueueOptions & { readonly settings?: object };
@@ -67,17 +71,19 @@ export class Trial<C extends Client = Client> {
   readonly client: C;
   readonly node: BrokerNode;
   readonly history: History;
+  readonly leaseMs: number;
   /** Fires when the trial is over. */
   readonly signal: AbortSignal;
   readonly #case: Case;
   #consumer: Promise<Consumer> | undefined;
 
-  constructor(one: Case, parts: Pick<Trial<C>, 'name' | 'client' | 'node' | 'signal'>) {
+  constructor(one: Case, parts: Pick<Trial<C>, 'name' | 'client' | 'node' | 'signal' | 'leaseMs'>) {
     this.#case = one;
     this.name = parts.name;
     this.client = parts.client;
     this.node = parts.node;
     this.signal = parts.signal;
+    this.leaseMs = parts.leaseMs;
     this.history = new History(parts.name);
   }
 

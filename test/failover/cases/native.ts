@@ -4,7 +4,7 @@ import { amqp10 } from '../../rig/clients/amqp10.js';
 import type { Protocol } from '../../rig/clients/client.js';
 import { eventsStore, native } from '../../rig/clients/native.js';
 import { Downstream, type StreamRequest } from '../../support/clients/native-shapes.js';
-import { casesOf, LEASE_MS, listening, purging, receiving, sending, settling, type Trial } from '../trial.js';
+import { casesOf, listening, purging, receiving, sending, settling, type Trial } from '../trial.js';
 
 const STREAM = { receive: 1, ack: 2, reject: 3, visibility: 4, resend: 5, modified: 6 } as const;
 
@@ -27,7 +27,7 @@ const onOwnStream = (how: keyof typeof STREAM) =>
       const fields = {
         ClientID: 'c',
         Channel: trial.name,
-        VisibilitySeconds: LEASE_MS / 1000,
+        VisibilitySeconds: trial.leaseMs / 1000,
         WaitTimeSeconds: 60,
         RefSequence: 1,
       };
@@ -40,7 +40,7 @@ const onOwnStream = (how: keyof typeof STREAM) =>
         if (how === 'receive' || how === 'visibility') await ask('ack');
       };
     },
-    { how },
+    { how, ...(how !== 'receive' && { beatsDeadline: true }) },
   );
 
 export const NATIVE_CASES = [

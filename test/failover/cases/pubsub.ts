@@ -7,8 +7,8 @@ const FAR_FUTURE = { seconds: 2 ** 33 };
 export const PUBSUB_CASES = [
   on('Publish', sending(2)),
   on('Pull', receiving, { isSlow: true, queue: { leaseMs: SHORT_LEASE_MS } }),
-  on('Acknowledge', settling('ack', 2)),
-  on('ModifyAckDeadline', extending),
+  on('Acknowledge', settling('ack', 2), { beatsDeadline: true }),
+  on('ModifyAckDeadline', extending, { beatsDeadline: true }),
   on('ModifyAckDeadline', settling('release'), { how: 'to 0' }),
   on(
     'Seek',
@@ -42,6 +42,6 @@ export const PUBSUB_CASES = [
       });
       return settling('ack', 2)(trial);
     },
-    { how: 'exactly once' },
+    { how: 'exactly once', beatsDeadline: true },
   ),
 ];

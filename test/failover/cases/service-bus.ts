@@ -47,7 +47,9 @@ export const SERVICE_BUS_CASES = [
   ...[on, inSession].flatMap((one) => [
     one('receiver', receiving),
     one('receiver', listening, { how: 'waiting' }),
-    ...(['ack', 'release', 'reject'] as const).map((how) => one('receiver', settling(how), { how })),
+    ...(['ack', 'release', 'reject'] as const).map((how) =>
+      one('receiver', settling(how), { how, ...(one === on && { beatsDeadline: true }) }),
+    ),
   ]),
   on(
     'receiver',
@@ -68,6 +70,7 @@ export const SERVICE_BUS_CASES = [
   on(
     'renew-lock',
     holding(async (trial, { message }) => (await receiverOf(trial)).renewMessageLock(message)),
+    { beatsDeadline: true },
   ),
   on(
     'peek-message',
@@ -77,10 +80,14 @@ export const SERVICE_BUS_CASES = [
     const receive = await defer(trial);
     return async () => trial.settle('ack', await receive());
   }),
-  on('update-disposition', async (trial) => {
-    const held = await (await defer(trial))();
-    return () => trial.settle('ack', held);
-  }),
+  on(
+    'update-disposition',
+    async (trial) => {
+      const held = await (await defer(trial))();
+      return () => trial.settle('ack', held);
+    },
+    { beatsDeadline: true },
+  ),
   on('schedule-message', async (trial) => {
     const sender = await trial.client.sender(trial.name);
     return () => sender.scheduleMessages({ body: trial.message().body }, new Date(Date.now() + 1_000));
@@ -107,6 +114,7 @@ export const SERVICE_BUS_CASES = [
   inSession(
     'renew-session-lock',
     holding(async (trial) => (await receiverOf(trial)).renewSessionLock()),
+    { beatsDeadline: true },
   ),
   inSession(
     'set-session-state',

@@ -41,7 +41,11 @@ export class InTime {
   }
 
   /** Call before the first settlement of these deliveries. Returns the function that checks its answer. */
-  settling(member: Member, deliveries: readonly Delivery[], what: string): (refused: readonly number[]) => void {
+  settling(
+    member: Member,
+    deliveries: readonly Delivery[],
+    what: string,
+  ): (refused: readonly number[]) => void {
     this.readClocks();
     const arrivedAt = this.#latest;
     const hasStayed = this.#watch(member);
@@ -51,7 +55,9 @@ export class InTime {
         if (leaseEndsAt <= arrivedAt || !hasStayed() || this.#deliveries.get(delivery)?.() !== true) continue;
         if (leaseEndsAt <= member.process.clock.now()) this.overdue++;
         if (refused.includes(i))
-          throw new Violation(`${what} at ${member.name} was ${leaseEndsAt - arrivedAt} ms early, and is refused`);
+          throw new Violation(
+            `${what} at ${member.name} was ${leaseEndsAt - arrivedAt} ms early, and is refused`,
+          );
       }
     };
   }

@@ -21,7 +21,12 @@ export class Member {
   #consumer: Consumer | undefined;
   #isDraining = false;
 
-  constructor(world: PartitionedWorld, process: PartitionedProcess, node: ClusterNode, coordinator: Coordinator) {
+  constructor(
+    world: PartitionedWorld,
+    process: PartitionedProcess,
+    node: ClusterNode,
+    coordinator: Coordinator,
+  ) {
     this.coordinator = coordinator;
     this.#world = world;
     this.process = process;

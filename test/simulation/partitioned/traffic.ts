@@ -201,9 +201,9 @@ export class Traffic {
         ...this.#terms(),
         credit: 1 + random.below(6),
         onDeliveries: (deliveries) => {
- received(deliveries);
- this.#calls.supervise(this.#settle(deliveries));
- },
+          received(deliveries);
+          this.#calls.supervise(this.#settle(deliveries));
+        },
         onCancel: (reason) => member.cancelled(reason),
       });
       await new Promise<void>((resolve) => member.process.clock.after(50 + random.below(400), resolve));
@@ -214,7 +214,9 @@ export class Traffic {
   async #receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
     const member = await this.#calls.anyMember();
     const received = this.#world.inTime.receiving(member);
-    const deliveries = await this.#calls.make(member, `receive of ${request.channel}`, (broker) => broker.receive(request));
+    const deliveries = await this.#calls.make(member, `receive of ${request.channel}`, (broker) =>
+      broker.receive(request),
+    );
     received(deliveries ?? []);
     return deliveries ?? [];
   }

@@ -9,6 +9,7 @@ describe('acknowledgement timeouts', () => {
     const late: string[] = [];
     const timeouts = new AckTimeouts(clock, {
       isOutstanding: (tag) => outstanding.has(tag),
+      isHeldUp: () => false,
       onLate: (tag, timeoutMs) => {
         outstanding.delete(tag);
         late.push(`${tag} after ${timeoutMs} at ${clock.now() - began}`);
@@ -41,6 +42,7 @@ describe('acknowledgement timeouts', () => {
         checks++;
         return false;
       },
+      isHeldUp: () => false,
       onLate: () => undefined,
     });
     for (let tag = 1; tag <= 100_000; tag++) timeouts.add(tag, 60_000);
@@ -49,5 +51,31 @@ describe('acknowledgement timeouts', () => {
     expect(checks - before).toBeLessThan(2_100);
     // Removing the acknowledged entries was cheap too.
     expect(checks).toBeLessThan(300_000);
+  });
+
+  it.each([
+    ['until the acknowledgements that wait have been read', 5_000, [[2, 5_100]]],
+    [
+      'for a minute at most',
+      100_000,
+      [
+        [1, 60_100],
+        [2, 60_100],
+      ],
+    ],
+  ])('are held up %s', (_title, heldUpMs, expected) => {
+    const clock = new ManualClock(0);
+    const outstanding = new Set([1, 2]);
+    const late: number[][] = [];
+    const timeouts = new AckTimeouts(clock, {
+      isOutstanding: (tag) => outstanding.has(tag),
+      isHeldUp: () => clock.now() <= heldUpMs,
+      onLate: (tag) => late.push([tag, clock.now()]),
+    });
+    for (const tag of outstanding) timeouts.add(tag, 100);
+    clock.advance(heldUpMs);
+    outstanding.delete(1);
+    clock.advance(1_000);
+    expect(late).toEqual(expected);
   });
 });
