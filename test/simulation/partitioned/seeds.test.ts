@@ -31,7 +31,7 @@ describe('a cluster with several partitions in which everything goes wrong', () 
     expect(total.confirmed).toBeGreaterThan(SEEDS * 50);
     expect(total.acknowledged).toBeGreaterThan(SEEDS * 50);
     expect(total.moved).toBeGreaterThan(SEEDS * 3);
-    console.log(total);
+    expect(total.overdue).toBeGreaterThan(SEEDS / 4);
     expect(total.remade).toBeGreaterThan(SEEDS * 2);
   });
 });
