@@ -98,6 +98,19 @@ describe.each([HOURS, -HOURS])('a clock that is wrong by %i ms', (offsetMs) => {
     }
   });
 
+  it('has one vote when its node restarts before the crashed one has left the cluster', async () => {
+    const hosts = new Hosts();
+    const right = await hosts.node();
+    const crashed = await hosts.node(offsetMs);
+    await hosts.pass(1_000);
+    crashed.clock.end();
+    await hosts.node(offsetMs);
+    for (let steps = 0; steps < 20; steps++) {
+      await hosts.pass(100);
+      expect(right.state()).toMatchObject({ mayLead: true, expires: false, errorSeconds: 0 });
+    }
+  });
+
   it('expires nothing when it is alone with older nodes, and NATS disagrees', async () => {
     const hosts = new Hosts();
     await hosts.member('older');

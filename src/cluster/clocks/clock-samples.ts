@@ -79,6 +79,8 @@ export class ClockSamples {
     const voters = coordinator
       .members()
       .filter(({ id, about }) => id !== coordinator.self.id && about?.['monotonicMs'] !== undefined);
+    // A new node may be the restart of one that is still listed. All are asked again, or that host would have two votes.
+    if (voters.some(({ id }) => !this.#peers.has(id))) this.#peers.clear();
     this.#peers = new Map(
       voters.map(({ id }) => [id, this.#peers.get(id) ?? { dueAt: -Infinity, isAsking: false }]),
     );
