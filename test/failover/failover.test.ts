@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { clusterMissing } from '../rig/deployments/cluster.js';
 import { PROTOCOLS } from '../rights/protocols.js';
 import { SCALE } from '../support/harness/switches.js';
-import { FailoverCluster, FAULTS, outlastLeases } from './faults.js';
+import { FailoverCluster, FAULTS, outlastLeases, type Fault } from './faults.js';
 import { COVERAGE } from './operations.js';
 import { runRound } from './round.js';
 import { ENDING_LEASE_MS, LEASE_MS, type Case } from './trial.js';
@@ -21,7 +21,12 @@ for (const [protocol, { cases }] of Object.entries(COVERAGE)) {
 }
 
 const rounds = [
-  ...faults.map((name) => ({ name, fault: FAULTS[name], cases: sample, leaseMs: LEASE_MS })),
+  ...faults.map((name) => ({
+    name,
+    fault: (FAULTS as Record<string, Fault>)[name]!,
+    cases: sample,
+    leaseMs: LEASE_MS,
+  })),
   {
     name: 'a pause that outlasts its lease',
     fault: outlastLeases,

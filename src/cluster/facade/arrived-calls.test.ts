@@ -104,14 +104,14 @@ async function hold({ broker, id }: MemoryNode, name: string, on: LeaseCall['on'
   return { token, lock, target } as Held;
 }
 
-async function stateOf(broker: OwnBroker, name: string, { window, target }: Held): Promise<string> {
+async function stateOf(broker: OwnBroker, name: string, { window, target }: Partial<Held>): Promise<string> {
   if (window !== undefined) {
     const { start, runs } = (await broker.batches.describeWindow({ ...window, withRuns: true }))!;
     return `start ${start}, ${runs.map(({ state }) => state).join()}`;
   }
-  await broker.refresh([name as ChannelName, target]);
+  await broker.refresh([name as ChannelName, target!]);
   const { ready, inFlight, delayed } = broker.queueStats(name as ChannelName)!;
-  return `${ready} ready, ${inFlight} in flight, ${delayed} delayed, ${broker.queueStats(target)!.ready} copied`;
+  return `${ready} ready, ${inFlight} in flight, ${delayed} delayed, ${broker.queueStats(target!)!.ready} copied`;
 }
 
 /** Makes every call once just before its lease ends, and once just after. Returns the answers, and the states afterwards. */

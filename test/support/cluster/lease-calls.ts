@@ -44,7 +44,10 @@ const ON_MESSAGES = ['message', 'lock'] as const;
 function unlessLost(call: Promise<unknown>): Promise<boolean> {
   return call.then(
     () => true,
-    (caught: unknown) => (BrokerError.from(caught).kind === 'lease-lost' ? false : Promise.reject(caught)),
+    (caught: unknown) => {
+      if (BrokerError.from(caught).kind === 'lease-lost') return false;
+      throw caught;
+    },
   );
 }
 
