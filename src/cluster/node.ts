@@ -72,6 +72,8 @@ export interface NodeParts {
   readonly openBroker?: typeof openBroker;
   /** The clock for message timestamps and deadlines. */
   readonly clock: Clock;
+  /** Only its caller moves `clock`, so no lease runs out while a call waits. A move then ends the leases at once, as on one node. */
+  readonly isClockManual: boolean;
   /** The clock for node leases and for calls between nodes. */
   readonly clusterClock: Clock;
   /** A monotonic clock in ms, which neither an operator nor a time server can move. */
@@ -251,7 +253,9 @@ export class ClusterNode {
       peerPartitions,
       catalog: this.broker,
       inheritsLeases: true,
-      arrivedCallsAnswered: () => served.promise.then(({ expiryRounds }) => expiryRounds.next()),
+      arrivedCallsAnswered: this.#parts.isClockManual
+        ? undefined
+        : () => served.promise.then(({ expiryRounds }) => expiryRounds.next()),
       afterReplay: partition === CONTROLLER ? (state) => this.access.prepareToLead(state) : undefined,
       requireOnAllNodes: (features) => requireOnAllNodes(this.#parts.coordinator, features),
     });

@@ -53,7 +53,7 @@ export interface BrokerOptions {
    * Resolves when the calls on this partition's leases that have reached any node so far are answered. A lease, or a lock, that is due
    * ends only then. It never rejects, and never resolves once the leadership has ended. Default: no call waits anywhere.
    */
-  readonly arrivedCallsAnswered?: () => Promise<void>;
+  readonly arrivedCallsAnswered?: (() => Promise<void>) | undefined;
   /** The broker starts when this resolves. Until then it expires and moves nothing, so the state can be read over many turns. */
   readonly afterReplay?: ((state: ReplayedState) => Promise<void>) | undefined;
   /** Called before the replay, with a reader of the definitions that the journal has read so far. A follower has no other view of them. */

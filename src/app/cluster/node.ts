@@ -9,6 +9,7 @@ import { clusterLimits } from './cluster-limits.js';
 import { rememberFormat } from './finalize.js';
 import type { Membership } from './membership.js';
 import { plansForGrowth } from './new-cluster.js';
+import { MessageClock } from '../../cluster/clocks/message-clock.js';
 
 /**
  * Sizes for every partition except the controller's. One node may lead all of them, and after a crash another node replays several at
@@ -48,6 +49,8 @@ export function createNode(
       ...parts.limits,
     }),
     clock,
+    // `SelfChecks` has wrapped the machine's clock.
+    isClockManual: !(clock instanceof MessageClock),
     clusterClock,
     mayLead: () => mayLead() && membership.cluster.ownServer.isReady,
     monotonicMs: () => performance.now(),

@@ -27,7 +27,13 @@ async function start() {
   const clock = new ManualClock();
   const clusterClock = new ManualClock();
   const running = runClockFast(clusterClock, { stepMs: 2, everyMs: 1 });
-  const cluster = new MemoryCluster({ partitions: 2, clock, clusterClock, waitMs: 120_000 });
+  const cluster = new MemoryCluster({
+    partitions: 2,
+    clock,
+    isClockManual: false,
+    clusterClock,
+    waitMs: 120_000,
+  });
   onTestFinished(() => cluster.stop().finally(() => clearInterval(running)));
   const successor = await cluster.join('starting');
   const leader = await cluster.join();

@@ -221,6 +221,7 @@ export class PartitionedProcess extends BaseProcess {
       openBroker: (options) => this.#openWatched(options, node),
       mayLead: () => this.#mayLead() && !this.isRetired,
       clock: this.#guard?.clock ?? clock,
+      isClockManual: false,
       clusterClock: clock,
       monotonicMs,
       ids: new SeededIds(random.below(2 ** 32)),

@@ -29,6 +29,7 @@ export type MemoryClusterOptions = Pick<NodeParts, 'partitions'> &
       NodeParts,
       | 'clock'
       | 'clusterClock'
+      | 'isClockManual'
       | 'events'
       | 'limitsOf'
       | 'largeBytes'
@@ -89,6 +90,7 @@ export class MemoryCluster {
       log: silentLog,
       limitsOf: () => ({}),
       clock,
+      isClockManual: this.#options.clock !== undefined,
       ...this.#options,
       coordinator,
       bus,
