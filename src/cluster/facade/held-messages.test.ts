@@ -223,6 +223,37 @@ describe('a lease that a new leader grants with the token of a lost one', () => 
   });
 });
 
+it.each(['settles', 'has settled'])(
+  "keeps another node's lease when a node that has missed a leader %s its token at the next one",
+  async (when) => {
+    const { cluster, broker, gateway, leader, clock, faults, get } = await start();
+    const between = await cluster.join('starting');
+    const third = await cluster.join('starting');
+    faults.holdCommits = true;
+    const lost = await get();
+    if (when === 'has settled') await broker.settle({ tokens: lost, settlement: ACK });
+    gateway.bus.isIsolated = true;
+    gateway.bus.cut();
+    Object.assign(gateway.coordinator.leaseTerm, { term: 2 });
+    leader.crash();
+    between.node.takePartitions();
+    await vi.waitUntil(() => between.node.own.get(1), PATIENTLY);
+    await passTime(clock, WAIT_MS / 2, 100);
+    const dispatchMode = { kind: 'lease', leaseMs: 0 } as const;
+    const tokens = await third.broker.receive({ channel, max: 1, waitMs: 0, dispatchMode });
+    expect(tokens).toMatchObject([{ attempt: lost[0]!.attempt }]);
+    const late =
+      when === 'settles' && broker.settle({ tokens: lost, settlement: ACK }).catch((error: unknown) => error);
+    third.node.takePartitions();
+    await between.stop();
+    await vi.waitUntil(() => third.node.own.get(1), PATIENTLY);
+    gateway.bus.isIsolated = false;
+    await gateway.node.broker.holdings.confirm(1);
+    if (late !== false) expect(await late).toMatchObject({ kind: 'lease-lost' });
+    expect(await third.broker.settle({ tokens, settlement: ACK })).toEqual({ refused: [] });
+  },
+);
+
 it.each<[string, (world: World) => Promise<unknown>]>([
   [
     'a requeue',

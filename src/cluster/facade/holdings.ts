@@ -9,6 +9,7 @@ import { asUnknown, type Claim, type ClaimAnswer, type Partition } from '../part
 import type { TrackedLocks } from '../partitions/tracked-locks.js';
 import { REPEATABLE, type Routes } from './route.js';
 import { LostLeases, type Ending, type LostLeasesParts } from './lost-leases.js';
+import { SeenLeaders } from './seen-leaders.js';
 import type { Coordinator } from '../contract.js';
 import type { ArrivedCalls } from './arrived-calls.js';
 
@@ -16,7 +17,7 @@ import type { ArrivedCalls } from './arrived-calls.js';
 const CONFIRM_AFTER_MS = 250;
 
 export interface HoldingsParts extends LostLeasesParts {
-  readonly coordinator: Pick<Coordinator, 'self' | 'leaseTerm' | 'hasLease'>;
+  readonly coordinator: Pick<Coordinator, 'self' | 'leaseTerm' | 'hasLease' | 'watchReports'>;
   readonly routes: Routes;
   readonly locks: TrackedLocks;
   readonly arrived: Pick<ArrivedCalls, 'earliestIn'>;
@@ -62,6 +63,10 @@ export class Holdings {
   readonly #claims: Promise<void>[] = [];
   /** By partition: this node's latest term in which a leader with its claim has answered. */
   readonly #terms: number[] = [];
+  /** By partition: the epoch of the last leader that has answered a claim. */
+  readonly #epochs: number[] = [];
+  readonly #seen = new SeenLeaders();
+  readonly #unwatch: (() => void) | undefined;
   readonly #lost: LostLeases;
   #claimCount = 0;
   #isClosed = false;
@@ -78,7 +83,8 @@ export class Holdings {
       for (const one of unconfirmed ?? [])
         if (one.queue === name && one.entry === undefined) unconfirmed?.delete(one);
     });
-    parts.routes.onConnect = (number, partition) => this.#claimAt(number, partition);
+    this.#unwatch = parts.coordinator.watchReports?.((member) => this.#seen.note(member));
+    parts.routes.onConnect = (number, partition, epoch) => this.#claimAt(number, partition, epoch);
   }
 
   keepEntry(partition: number, entry: EarlyEntry): void {
@@ -191,6 +197,7 @@ export class Holdings {
 
   close(): void {
     this.#isClosed = true;
+    this.#unwatch?.();
     for (const timer of this.#timers.values()) timer.cancel();
   }
 
@@ -284,17 +291,43 @@ export class Holdings {
   }
 
   /** The first call on a connection to a leader. If it fails, the connection has ended. */
-  #claimAt(number: number, partition: Partition): void {
+  #claimAt(number: number, partition: Partition, epoch: number): void {
     this.#claimCount++;
+    if (this.#wasAway(number) && this.#seen.hasBetween(number, this.#epochs[number] ?? epoch, epoch))
+      this.#giveUp(number);
     const claim = this.#claimOf(number);
     const { reissues } = this.#lost;
     for (const one of this.#unconfirmed.get(number) ?? []) one.isApplied = false;
     this.#claims[number] = partition.reclaim(claim).then(
-      (answer) => answer && this.#findLost(number, claim, answer, reissues),
+      (answer) => {
+        this.#epochs[number] = epoch;
+        return answer && this.#findLost(number, claim, answer, reissues);
+      },
       () => undefined,
     );
     // Even if this node holds nothing, the leader keeps what was on its way until the next claim.
     void partition.ended.then(() => this.#confirmSoon(number));
+  }
+
+  #wasAway(partition: number): boolean {
+    const { term } = this.#parts.coordinator.leaseTerm;
+    return term !== (this.#terms[partition] ?? term);
+  }
+
+  /**
+   * A leader that this node has missed has requeued its messages, and may have given their tokens to other nodes. The next leader
+   * could not tell whose claim is right, so this node claims neither those leases nor their settlements.
+   */
+  #giveUp(partition: number): void {
+    const { held, settled } = this.#claimOf(partition);
+    const unconfirmed = this.#unconfirmed.get(partition);
+    for (const one of unconfirmed ?? []) if (one.request !== undefined) unconfirmed?.delete(one);
+    this.#forget(held);
+    this.#lost.add(
+      partition,
+      { held, settled: settled.flatMap(({ tokens }) => tokens) },
+      this.#lost.reissues,
+    );
   }
 
   #claimOf(partition: number): Claim {
@@ -322,9 +355,8 @@ export class Holdings {
     { isLate, ended }: ClaimAnswer,
     since: number,
   ): Promise<void> {
-    const { term } = this.#parts.coordinator.leaseTerm;
-    const wasAway = term !== (this.#terms[partition] ?? term);
-    this.#terms[partition] = term;
+    const wasAway = this.#wasAway(partition);
+    this.#terms[partition] = this.#parts.coordinator.leaseTerm.term;
     // Even if this claim is in time, a leader in between may have requeued what the settlements were for.
     const undone = isLate || wasAway ? settled.flatMap(({ tokens }) => tokens) : [];
     if (isLate) {

@@ -11,7 +11,8 @@ import { Links } from '../remote/links.js';
 import { Routes } from './route.js';
 
 function setUp() {
-  const partition = (): OwnPartition => ({ ended: deferred<undefined>().promise }) as unknown as OwnPartition;
+  const partition = (): OwnPartition =>
+    ({ ended: deferred<undefined>().promise, leadership: { epoch: 1 } }) as unknown as OwnPartition;
   const [former, next] = [partition(), partition()];
   const now: { leader: OwnPartition | undefined } = { leader: former };
   const clock = new ManualClock();

@@ -68,7 +68,7 @@ interface PendingCall<T> {
 /** The routes to all partitions. */
 export class Routes {
   /** Makes the first call on each connection to a leader. */
-  onConnect: ((number: number, partition: Partition) => void) | undefined;
+  onConnect: ((number: number, partition: Partition, epoch: number) => void) | undefined;
   readonly #parts: RouteParts;
   readonly #routes: Route[] = [];
   #isClosed = false;
@@ -92,8 +92,8 @@ export class Routes {
   }
 
   #routeTo(partition: number): Route {
-    return (this.#routes[partition] ??= new Route(partition, this.#parts, (connected) =>
-      this.onConnect?.(partition, connected),
+    return (this.#routes[partition] ??= new Route(partition, this.#parts, (connected, epoch) =>
+      this.onConnect?.(partition, connected, epoch),
     ));
   }
 
@@ -115,13 +115,13 @@ class Route {
   #calls = 0;
   #connection: Connection | undefined;
   #former: Connection | undefined;
-  readonly #onConnect: (partition: Partition) => void;
+  readonly #onConnect: (partition: Partition, epoch: number) => void;
   /** The leader that has most recently asked this node for its claim. */
   #announced: { readonly id: string; readonly epoch: number } | undefined;
   #isPolling = false;
   #isClosed = false;
 
-  constructor(number: number, parts: RouteParts, onConnect: (partition: Partition) => void) {
+  constructor(number: number, parts: RouteParts, onConnect: (partition: Partition, epoch: number) => void) {
     this.#onConnect = onConnect;
     this.#number = number;
     this.#parts = parts;
@@ -189,14 +189,14 @@ class Route {
   #connectLocally(): Connection | undefined {
     const partition = this.#parts.own(this.#number);
     if (partition === undefined || (this.#former?.open ?? 0) > 0) return undefined;
-    return this.#use({ partition, leader: undefined, open: 0 });
+    return this.#use({ partition, leader: undefined, open: 0 }, partition.leadership.epoch);
   }
 
-  #use(connection: Connection): Connection {
+  #use(connection: Connection, epoch: number): Connection {
     this.#connection = connection;
     this.#former = undefined;
     void connection.partition.ended.then(() => this.#leave(connection));
-    this.#onConnect(connection.partition);
+    this.#onConnect(connection.partition, epoch);
     this.#held.release();
     return connection;
   }
@@ -247,7 +247,7 @@ class Route {
 
   async #attach(): Promise<void> {
     const { links, translators, log } = this.#parts;
-    const leader = this.#findLeader();
+    const { member: leader, epoch = 0 } = this.#findLeader() ?? {};
     if (leader === undefined) return;
     try {
       const partition = await attachPartition({
@@ -257,7 +257,7 @@ class Route {
         translators,
         received: this.#former?.leader?.id === leader.id ? this.#former.partition.received : 0,
       });
-      if (this.#connection === undefined) this.#use({ partition, leader, open: 0 });
+      if (this.#connection === undefined) this.#use({ partition, leader, open: 0 }, epoch);
     } catch (error) {
       log.debug('Cannot reach the leader of a partition', {
         partition: this.#number,
@@ -270,7 +270,7 @@ class Route {
    * Returns the member that reports the partition with the highest epoch, unless that is this node. The member itself
    * refuses if it no longer leads.
    */
-  #findLeader(): Member | undefined {
+  #findLeader(): { readonly member: Member; readonly epoch: number } | undefined {
     const { coordinator } = this.#parts;
     let found: { readonly member: Member; readonly epoch: number } | undefined;
     for (const member of coordinator.members()) {
@@ -278,7 +278,7 @@ class Route {
       const epoch = Math.max(led?.epoch ?? 0, member.id === this.#announced?.id ? this.#announced.epoch : 0);
       if (epoch > (found?.epoch ?? 0)) found = { member, epoch };
     }
-    return found?.member.id === coordinator.self.id ? undefined : found?.member;
+    return found?.member.id === coordinator.self.id ? undefined : found;
   }
 }
 
