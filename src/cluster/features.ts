@@ -1,12 +1,13 @@
 // During a rolling upgrade, some nodes lack what newer nodes use. Every node announces its features, so that a caller can choose an
 // encoding that the other node knows, or name the node to upgrade. See docs/adr/0049.
 import { BrokerError } from '../core/errors.js';
+import type { ServiceName } from '../core/ports/node-bus.js';
 import { NUMBERED_CALLS, STORE_FEATURES } from '../core/ports/store-features.js';
 import type { Coordinator, Member, MemberAbout } from './contract.js';
 
 /**
- * The calls and services that a node announces. Add each new one here, and never rename one. 0.7.0 checks `lease.witness` and
- * `outbox.routing`, so they stay in the list although this version takes them for granted.
+ * What a node announces beside its declared services: the calls and streams of the cluster's own protocols, and what it does in them. Never
+ * rename one. 0.7.0 checks `lease.witness` and `outbox.routing`, so they stay in the list although this version takes them for granted.
  */
 const NODE_FEATURES = [
   // Calls to a partition (`Ask` in remote/protocol.ts).
@@ -23,20 +24,6 @@ const NODE_FEATURES = [
   'site.unwanted',
   // It writes to a member's witness before it ends that member's term.
   'lease.witness',
-  // Services of the admin API (`Peers`).
-  'ops.audit',
-  'ops.backup',
-  'ops.connections',
-  'ops.history',
-  'ops.routes',
-  'ops.storage-quotas',
-  'ops.trace',
-  'ops.trace-search',
-  'ops.watch',
-  // Services at a routing target (`Placement`).
-  'admin.resources',
-  'aws-admin-publish',
-  'outbox.search',
   // It routes a dead letter again whose target was deleted on its way.
   'outbox.routing',
 ] as const;
@@ -44,8 +31,9 @@ const NODE_FEATURES = [
 export type NodeFeature = (typeof NODE_FEATURES)[number];
 
 /** Adds this version's features to what a node reports in its heartbeat. */
-export function withFeatures(about: MemberAbout): MemberAbout {
-  return { ...about, features: [...NODE_FEATURES, ...STORE_FEATURES.keys()].join(' ') };
+export function withFeatures(about: MemberAbout, services: readonly ServiceName[] = []): MemberAbout {
+  const features = new Set([...NODE_FEATURES, ...services.map(({ name }) => name), ...STORE_FEATURES.keys()]);
+  return { ...about, features: [...features].join(' ') };
 }
 
 /** Whether the member's last heartbeat listed the feature. */

@@ -3,15 +3,15 @@ import { inSlices } from '../base/slices.js';
 import { connectionId, type ClientConnection } from '../transport/net/client-connection.js';
 import type { Connector } from '../connectors/kit/connector.js';
 import { BrokerError } from '../core/errors.js';
-import type { Peers } from './peers.js';
+import type { NodeBus } from '../core/ports/node-bus.js';
 import type { Json } from './api/responses/json.js';
 import type { ProtocolCatalog } from './protocols.js';
 import { nextTurn } from '../base/turn.js';
 import type { Broker } from '../core/broker-api.js';
 import type { ChannelName } from '../core/channel-name.js';
 import { receiversOf } from './receivers.js';
+import { CONNECTIONS } from './services.js';
 
-const SERVICE = 'connections';
 /** Most queues whose consumers one page looks up. */
 const QUEUES_MAX = 200;
 
@@ -27,7 +27,7 @@ export interface ConnectionQuery {
 }
 
 type ConnectionJson = Json<'Connection'>;
-type ConnectionPage = Pick<Json<'ConnectionList'>, 'connections' | 'total'>;
+export type ConnectionPage = Pick<Json<'ConnectionList'>, 'connections' | 'total'>;
 
 interface Parts {
   readonly connectors: readonly Connector[];
@@ -35,26 +35,21 @@ interface Parts {
   readonly broker: Broker;
 }
 
-type Question = { readonly list: ConnectionQuery } | { readonly close: string; readonly reason: string };
-
 /** The client connections of all connectors on all nodes. An id is `PROTOCOL-NUMBER`, followed in a cluster by `@NODE`. */
 export class Connections {
   readonly #connectors: readonly Connector[];
   readonly #catalog: ProtocolCatalog;
-  readonly #peers: Peers;
+  readonly #bus: NodeBus;
   readonly #broker: Broker;
 
-  constructor({ connectors, protocols, broker }: Parts, peers: Peers) {
+  constructor({ connectors, protocols, broker }: Parts, bus: NodeBus) {
     this.#broker = broker;
     this.#catalog = protocols;
     this.#connectors = connectors;
-    this.#peers = peers;
-    peers.serve(SERVICE, (given) => {
-      const question = given as Question;
-      return 'list' in question
-        ? this.#listOwn(question.list)
-        : this.#closeOwn(question.close, question.reason);
-    });
+    this.#bus = bus;
+    CONNECTIONS.serve(bus, (question) =>
+      'list' in question ? this.#listOwn(question.list) : this.#closeOwn(question.close, question.reason),
+    );
   }
 
   /** The oldest first. */
@@ -64,9 +59,9 @@ export class Connections {
     const queries = listeners ? [...new Set(listeners)].map((protocol) => ({ ...query, protocol })) : [query];
     const [own, others] = await Promise.all([
       Promise.all(queries.map((one) => this.#listOwn(one))),
-      Promise.all(queries.map((list) => this.#peers.askAll(SERVICE, { list }))),
+      Promise.all(queries.map((list) => CONNECTIONS.askAll(this.#bus, { list }))),
     ]);
-    const pages = [...own, ...(others.flatMap(({ answers }) => answers) as ConnectionPage[])];
+    const pages = [...own, ...others.flatMap(({ answers }) => [...answers.values()])];
     const all = pages.flatMap(({ connections }) => connections).sort(byAge);
     // An unknown word matches nothing. It is not an error, because released clients may send any.
     const unknown = words?.filter((word) => this.#catalog.select(word) === undefined) ?? [];
@@ -81,12 +76,12 @@ export class Connections {
 
   async close(id: string, reason: string): Promise<void> {
     const node = id.slice(id.indexOf('@') + 1);
-    const peers = this.#peers;
-    const isElsewhere = node !== peers.self && peers.nodes().includes(node);
+    const bus = this.#bus;
+    const isElsewhere = node !== bus.self && bus.members().includes(node);
     const closed = await (isElsewhere
-      ? peers.ask(node, SERVICE, { close: id, reason })
+      ? CONNECTIONS.ask(bus, node, { close: id, reason })
       : this.#closeOwn(id, reason));
-    if (closed !== true) throw new BrokerError('not-found', `There is no open connection '${id}'.`);
+    if (!closed) throw new BrokerError('not-found', `There is no open connection '${id}'.`);
   }
 
   /** The queues know their consumers, also when those are connected to another node. */
@@ -111,7 +106,7 @@ export class Connections {
       const { close: _, ...json } = connection;
       const words = [json.peer, json.user, json.name, json.library, ...json.consumes].join(' ');
       if ((protocol ?? json.protocol) === json.protocol && hasText(words))
-        found.push({ ...json, id: this.#idOf(connection), node: this.#peers.label });
+        found.push({ ...json, id: this.#idOf(connection), node: this.#bus.label });
     });
     return { connections: found.sort(byAge).slice(0, offset + max), total: found.length };
   }
@@ -130,7 +125,7 @@ export class Connections {
   }
 
   #idOf({ protocol, id }: ClientConnection): string {
-    return connectionId(protocol, id, this.#peers.label);
+    return connectionId(protocol, id, this.#bus.label);
   }
 }
 

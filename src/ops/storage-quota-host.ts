@@ -7,17 +7,17 @@ import { compilePattern } from '../core/access/policy.js';
 import type { BrokerView } from '../core/broker-api.js';
 import type { ChannelName } from '../core/channel-name.js';
 import type { RegistryEntry } from '../core/registry/types.js';
-import { StorageQuotas, type TallyReport } from '../core/storage-quotas/storage-quotas.js';
+import { StorageQuotas } from '../core/storage-quotas/storage-quotas.js';
 import type { QuotasConfig } from './config/quotas.js';
-import type { Peers } from './peers.js';
+import type { NodeBus } from '../core/ports/node-bus.js';
 import {
   deadLetterQueueOf,
   ROUTE_KIND,
   INTERNAL_SUBSCRIPTION_KIND,
   type RouteRecord,
 } from './routes/records.js';
+import { STORAGE_QUOTAS } from './services.js';
 
-const SERVICE = 'storage-quotas';
 /** How often a node asks each other one for its tallies. */
 const POLL_MS = 500;
 /** The log names each refusing channel once in this time, and at most this many of one quota. */
@@ -128,26 +128,26 @@ export class StorageQuotaHost {
     registry.watch(feeds.registryKind, update);
   }
 
-  join(peers: Peers): void {
-    peers.serve(SERVICE, () => this.quotas.report());
-    this.#poll(peers);
+  join(bus: NodeBus): void {
+    STORAGE_QUOTAS.serve(bus, () => this.quotas.report());
+    this.#poll(bus);
   }
 
   stop(): void {
     this.#timer?.cancel();
   }
 
-  #poll(peers: Peers): void {
-    for (const node of peers.nodes())
-      if (node !== peers.self && !this.#asked.has(node)) void this.#ask(peers, node);
-    this.#timer = this.#clock.after(POLL_MS, () => this.#poll(peers));
+  #poll(bus: NodeBus): void {
+    for (const node of bus.members())
+      if (node !== bus.self && !this.#asked.has(node)) void this.#ask(bus, node);
+    this.#timer = this.#clock.after(POLL_MS, () => this.#poll(bus));
   }
 
-  async #ask(peers: Peers, node: string): Promise<void> {
+  async #ask(bus: NodeBus, node: string): Promise<void> {
     this.#asked.add(node);
     // Without an answer, the node's last numbers stay in use.
-    const reports = await peers.ask(node, SERVICE, {}).catch(() => []);
+    const reports = await STORAGE_QUOTAS.ask(bus, node, {}).catch(() => []);
     this.#asked.delete(node);
-    for (const report of reports as readonly TallyReport[]) this.quotas.learn(report);
+    for (const report of reports) this.quotas.learn(report);
   }
 }

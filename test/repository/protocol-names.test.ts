@@ -62,10 +62,6 @@ const EXCEPTIONS: Readonly<Record<string, { readonly words: RegExp; readonly rea
     words: /^native$/,
     reason: 'A channel that no connector claims is a native one.',
   },
-  'src/cluster/features.ts': {
-    words: /^aws$/,
-    reason: 'It lists the names that released nodes use between each other.',
-  },
   'src/ops/trace/spans.ts': { words: /^aws$/, reason: 'X-Ray is a format of trace context.' },
   'web/src/pages/captures.tsx': { words: /^sns$/, reason: 'The page shows a feature that only SNS has.' },
   'src/connectors/kit/access/namespaces.ts': DOCUMENTATION,

@@ -34,6 +34,7 @@ import { natsFiles, requireNatsFiles } from './nats-files.js';
 import { refuseOlderNodes } from './older-nodes.js';
 import type { Config } from '../settings.js';
 import { unlessClusterExists } from './new-cluster.js';
+import { declaredServices } from './declared-services.js';
 
 /** Number of lease renewals per lease period. */
 const BEATS_PER_LEASE = 5;
@@ -74,10 +75,17 @@ function connectAsNode({ config, id, isRetry, log }: JoinParts): Promise<NatsCon
   return connect({ ...natsAccess(config), inOrder: config.nats.inOrder, name: `polymq ${id}`, log });
 }
 
+/** Returns the function that adds this version's features to a heartbeat. */
+async function announcingFeatures(): Promise<(about: MemberAbout) => MemberAbout> {
+  const services = await declaredServices();
+  return (about) => withFeatures(about, services);
+}
+
 /** Joins the configured cluster. Rejects with the reason when NATS cannot be used. */
 export async function joinCluster(parts: JoinParts): Promise<Cluster> {
   const { id, about, clock, log } = parts;
   const { nats } = parts.config;
+  const announce = await announcingFeatures();
   const nc = await connectAsNode(parts);
   const problems = new NodeProblems();
   try {
@@ -97,7 +105,7 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
     const coordinator = await openNatsCoordinator({
       nc,
       id,
-      about: () => withFeatures({ ...about(), ...problems.about(), ...aboutBlocked(guard.blocked) }),
+      about: () => announce({ ...about(), ...problems.about(), ...aboutBlocked(guard.blocked) }),
       bucket: bucketName(parts.config),
       streams: streamNames(config),
       witnessCandidates: () => (partitions > 0 ? witnessCandidates(nc, config) : []),

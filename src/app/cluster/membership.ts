@@ -27,7 +27,7 @@ import { formatClusterId } from './inventory/findings.js';
 import { joinCluster, type Cluster } from './join.js';
 import { createJournalCache } from './journal-cache.js';
 import { natsFileExpiries } from './nats-files.js';
-import { peersOn } from './peers.js';
+import { nodeBusOf } from './node-bus.js';
 import type { SkippedDeclarations } from './skipped-declarations.js';
 import type { StandbyListeners } from './standby/listeners.js';
 import type { Admit } from './standby/options.js';
@@ -102,7 +102,7 @@ export class Membership {
       name: 'membership',
       start: async () => {
         this.#cluster = await waitToJoin(this.#parts, (isRetry) => this.#join(isRetry));
-        serving.join(peersOn(this.#cluster.bus, this.#cluster.coordinator));
+        serving.join(nodeBusOf(this.#cluster));
         serving.certificates.watch(natsFileExpiries(config.nats));
         serving.certificates.watch(() => ({ 'nats-server': this.cluster.health.certificateExpiry }));
       },
@@ -145,7 +145,7 @@ export class Membership {
     log.info('standby', { node: this.#id, addresses: Object.fromEntries(addresses) });
   }
 
-  /** See `ConnectorPeers.forward`. It needs `prepareForwarding`. */
+  /** See `PartitionedNode.forward`. It needs `prepareForwarding`. */
   forward(listener: string, socket: Socket): boolean {
     if (this.#unserve !== undefined) return false;
     this.#forwardedConnections++;

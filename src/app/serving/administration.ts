@@ -2,7 +2,7 @@ import type { ResourceAdmin } from '../../ops/api/resources/resource-routes.js';
 import { Connections } from '../../ops/connections.js';
 import { ClusterHistory } from '../../ops/history/cluster-history.js';
 import { History, type HistoryParts } from '../../ops/history/history.js';
-import { NO_PEERS, type Peers } from '../../ops/peers.js';
+import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.js';
 import { ResourceService } from '../../ops/resources/resource-service.js';
 import type { ResourceServiceParts } from '../../ops/resources/types.js';
 import type { TestApi } from '../../ops/test-api/test-api.js';
@@ -12,7 +12,7 @@ import { Watches } from '../../ops/watch/watches.js';
 type Parts = HistoryParts &
   WatchParts &
   Omit<ResourceServiceParts, 'history'> & {
-    readonly peers: Peers;
+    readonly bus: NodeBus;
     readonly testApi: TestApi | undefined;
   };
 
@@ -26,16 +26,16 @@ export interface Administration {
 /** Starts the parts of the admin API that work before its first request: the history, and the answers to other nodes. */
 export function startAdministration(parts: Parts): Administration {
   // With one partition, its leader has all channels and serves all connections.
-  const peers = parts.placement.isPartitioned ? parts.peers : NO_PEERS;
+  const bus = parts.placement.isPartitioned ? parts.bus : SINGLE_NODE;
   const own = new History({ ...parts, holdsState: parts.events.holdsState });
-  const history = new ClusterHistory(own, parts.gate, peers);
+  const history = new ClusterHistory(own, parts.gate, bus);
   const service = new ResourceService({ ...parts, history });
-  const watches = new Watches(parts, peers);
+  const watches = new Watches(parts, bus);
   parts.testApi?.onReset(() => own.clear());
   void own.start();
   return {
     resourceAdmin: { service, history },
-    connections: new Connections(parts, peers),
+    connections: new Connections(parts, bus),
     watches,
     stop() {
       watches.stop();

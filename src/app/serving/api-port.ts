@@ -14,7 +14,7 @@ import { createApiServer, type ApiServer } from '../../ops/api/server.js';
 import type { Backups } from '../../ops/backup/backups.js';
 import type { Readiness } from '../../ops/health.js';
 import { createMetrics, type MetricsSources } from '../../ops/metrics.js';
-import type { Peers } from '../../ops/peers.js';
+import type { NodeBus } from '../../core/ports/node-bus.js';
 import type { RouteHost } from '../../ops/routes/host.js';
 import type { CertificateExpiry } from '../../ops/security/certificate-expiry.js';
 import type { Security } from '../../ops/security/security.js';
@@ -58,7 +58,7 @@ interface ApiPortParts extends InstanceParts {
   readonly running: readonly Connector[];
   readonly routes: RouteHost;
   readonly credentials: ConnectorCredentials;
-  readonly peers: Peers;
+  readonly bus: NodeBus;
 }
 
 /** Connects the admin API, the metrics and the console to a node. The caller starts the server. */
@@ -76,7 +76,7 @@ export function createApiPort(parts: ApiPortParts): { server: ApiServer; stop: (
     protocols,
     connectors: parts.running,
     routes: parts.routes,
-    peers: parts.peers,
+    bus: parts.bus,
     events,
     memory,
     testApi,

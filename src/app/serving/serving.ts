@@ -16,7 +16,7 @@ import type { ClusterNodes } from '../../connectors/kit/cluster-nodes.js';
 import { MessageEvents } from '../../core/ports/observer.js';
 import { LOCAL_PLACEMENT, type Placement } from '../../core/ports/placement.js';
 import { Backups } from '../../ops/backup/backups.js';
-import { NO_PEERS, type Peers } from '../../ops/peers.js';
+import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.js';
 import { RouteHost } from '../../ops/routes/host.js';
 import { CertificateExpiry } from '../../ops/security/certificate-expiry.js';
 import { openSecurity, type Security } from '../../ops/security/security.js';
@@ -84,7 +84,7 @@ export class Serving {
   #security: Security | undefined;
   #storage: StorageQuotaHost | undefined;
   #routesStarted: Promise<undefined> | undefined;
-  #peers: Peers = NO_PEERS;
+  #bus: NodeBus = SINGLE_NODE;
   #faults: Faults | undefined;
   #sources: ApiSources | undefined;
   #served: Served | undefined;
@@ -140,13 +140,13 @@ export class Serving {
   }
 
   /** Lets the admin API reach the other nodes of a cluster. */
-  join(peers: Peers): void {
-    this.#peers = peers;
-    void this.traces.join(peers);
-    this.backups.join(peers);
-    this.#routes.join(peers);
-    this.#storage?.join(peers);
-    this.security.audit.join(peers);
+  join(bus: NodeBus): void {
+    this.#bus = bus;
+    void this.traces.join(bus);
+    this.backups.join(bus);
+    this.#routes.join(bus);
+    this.#storage?.join(bus);
+    this.security.audit.join(bus);
   }
 
   reload(): void {
@@ -404,7 +404,7 @@ export class Serving {
           running: this.#running,
           routes: this.#routes,
           credentials: this.#credentials,
-          peers: this.#peers,
+          bus: this.#bus,
         });
         close = stop;
         this.bound([await server.start()]);

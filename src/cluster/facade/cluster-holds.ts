@@ -2,13 +2,10 @@ import type { ChannelName } from '../../core/channel-name.js';
 import type { DeletionHolds } from '../../core/ports/deletion-holds.js';
 import { notLeader } from '../../core/ports/leadership.js';
 import type { Placement } from '../../core/ports/placement.js';
-import { jsonOf } from '../catalog/frames.js';
 import type { HeldNames } from '../catalog/held-names.js';
 import type { Coordinator } from '../contract.js';
-import type { NodeFeature } from '../features.js';
 import type { OwnPartitions } from './cluster-broker.js';
-
-const SERVICE: NodeFeature = 'outbox.search';
+import { OUTBOX_SEARCH, type OutboxSearch } from './services.js';
 
 export interface ClusterHoldsParts {
   readonly coordinator: Pick<Coordinator, 'self'>;
@@ -17,17 +14,12 @@ export interface ClusterHoldsParts {
   readonly partitions: number;
 }
 
-interface Search {
-  readonly partition: number;
-  readonly channels: readonly ChannelName[];
-}
-
 export function clusterHolds(
-  placement: Pick<Placement, 'call' | 'serve'>,
+  placement: Pick<Placement, 'call' | 'serve' | 'isHere'>,
   { heldNames, own, partitions }: ClusterHoldsParts,
 ): DeletionHolds {
   // The placement serves a call only with a current catalog, so this node knows the caller's hold.
-  const searchHere = async ({ partition, channels }: Search): Promise<boolean> => {
+  const searchHere = async ({ partition, channels }: OutboxSearch): Promise<boolean> => {
     const led = own.get(partition);
     await led?.broker.flush();
     await Promise.all(channels.flatMap((channel) => led?.broker.pendingDeadLetters(channel) ?? []));
@@ -37,16 +29,11 @@ export function clusterHolds(
     if (led?.leadership.held !== true) throw notLeader();
     return found.includes(true);
   };
-  const search = async (question: Search): Promise<boolean> => {
-    const { partition } = question;
-    const answer = await placement.call(SERVICE, { partition }, Buffer.from(JSON.stringify(question)));
-    return answer === 'here' ? searchHere(question) : answer[0] === 1;
-  };
+  const search = OUTBOX_SEARCH.serve(placement, searchHere);
   const searchAll = async (some: readonly number[], channels: readonly ChannelName[]): Promise<boolean> =>
-    (await Promise.all(some.map((partition) => search({ partition, channels })))).includes(true);
-  placement.serve(SERVICE, {
-    call: async (body) => Uint8Array.of(Number(await searchHere(jsonOf(body) as Search))),
-  });
+    (await Promise.all(some.map((partition) => search.ask({ partition }, { partition, channels })))).includes(
+      true,
+    );
   return {
     take: (names) => heldNames.take(names),
     ended: (name) => heldNames.ended(name),

@@ -238,6 +238,7 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
     const { readMessage } = await import('./bridge/messages.js');
     return (stored) => readMessage(stored, plan?.exchange);
   },
+  loadServices: () => [import('./cluster/calls.js')],
   loadStored: async () => (await import('./declared/stored.js')).stored,
   foreignVariables: {
     prefix: 'RABBITMQ_',

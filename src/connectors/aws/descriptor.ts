@@ -270,6 +270,7 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
         { setting: 'CONNECTORS_AWS_WEBHOOK_ALLOW' },
       );
   },
+  loadServices: () => [import('./sns/publishing/services.js'), import('./events/services.js')],
   loadStored: async () => (await import('./stored.js')).stored,
   foreignVariables: {
     prefix: ['LOCALSTACK_', 'GATEWAY_LISTEN', 'EDGE_PORT', 'SQS_ENDPOINT_STRATEGY'],

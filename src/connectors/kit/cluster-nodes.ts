@@ -3,6 +3,7 @@ import type { MessageSelector, ResourceAlarm } from '../../core/queue-types.js';
 import type { ClusterLayout, Endpoint } from '../../core/ports/cluster-layout.js';
 import type { DeletionHolds } from '../../core/ports/deletion-holds.js';
 import type { Clock } from '../../base/clock.js';
+import type { NodeBus } from '../../core/ports/node-bus.js';
 
 export type { ClusterLayout, Endpoint };
 
@@ -12,24 +13,15 @@ export interface ClusterNodes {
   /** Whether this node leads the controller with a valid node lease. If not, what it has in memory about the controller may be outdated. */
   readonly leadsController: boolean;
   /** Only with several partitions. */
-  readonly peers?: ConnectorPeers | undefined;
+  readonly peers?: PartitionedNode | undefined;
 }
 
-/** What a connector needs whose clients on different nodes affect each other. */
-export interface ConnectorPeers {
-  /** This node's id. */
-  readonly self: string;
+/** A node of a cluster with several partitions, for a connector whose clients on different nodes affect each other. */
+export interface PartitionedNode extends NodeBus {
   /** The clock of node leases and of calls between nodes. */
   readonly clock: Clock;
   readonly monotonicMs: () => number;
   readonly holds: DeletionHolds;
-  /** The ids of the cluster's members, this node included. */
-  members(): readonly string[];
-  watchMembers(seen: () => void): () => void;
-  /** Rejects with the code `missing-service` if that node does not serve it. */
-  ask(node: string, service: string, body: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
-  /** Returns the function that stops serving. */
-  serve(service: string, answer: (body: Uint8Array, from: string) => Promise<Uint8Array>): () => void;
   /** The alarms of all partitions that this node leads. */
   resourceAlarms(): readonly ResourceAlarm[];
   /** See `ConsumeRequest.selectorSource`. */

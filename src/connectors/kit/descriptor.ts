@@ -110,6 +110,8 @@ export interface ConnectorDescriptor<
    */
   readonly runsOn: 'every-node' | 'controller' | 'shared';
   readonly code: ConnectorCode<Settings>;
+  /** Imports the modules that export its services (`declareService`). Every node of a cluster loads them, so they import little but types. */
+  loadServices?(): readonly Promise<object>[];
   /** Imports the code that reads the connector's data where the connector is not running. */
   loadStored(): Promise<StoredData<Settings>>;
   /**

@@ -136,5 +136,6 @@ export const nativeDescriptor: ConnectorDescriptor<typeof settings> = {
         { ...connectors.native, amqp10: connectors.amqp10 },
       ),
   },
+  loadServices: () => [import('./amqp10/services.js')],
   loadStored: async () => (await import('./stored.js')).stored,
 };

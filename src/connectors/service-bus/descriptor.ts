@@ -137,6 +137,7 @@ export const serviceBusDescriptor: ConnectorDescriptor<typeof settings> = {
     }),
     load: async ({ connectors }) => (await import('./protocol.js')).loadProtocol(connectors.serviceBus),
   },
+  loadServices: () => [import('./entities/services.js')],
   loadStored: async () => (await import('./stored.js')).loadStored(),
   importer: {
     formats: ["the Service Bus emulator's Config.json", 'an ARM template'],

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { MemoryNodes } from '../../../test/support/cluster/memory-nodes.js';
 import { ManualClock } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import { SystemIds } from '../../base/ids.js';
@@ -19,20 +20,11 @@ async function twoNodes(beforeTake: () => Promise<void>, ledByOther = 1) {
     return { broker, backups };
   };
   const [here, there] = [await node(0), await node(ledByOther)];
-  let serve = (question: unknown): unknown => question;
-  const peers = {
-    nodes: () => ['here', 'there'],
-    ask: async (_node: string, _service: string, question: unknown) => {
-      if ((question as { step: string }).step === 'take') await beforeTake();
-      return serve(question);
-    },
-    askAll: async (_service: string, question: unknown) => ({
-      answers: [await serve(question)],
-      unreachable: 0,
-    }),
-  };
-  there.backups.join({ ...peers, self: 'there', serve: (_service, answer) => (serve = answer) });
-  here.backups.join({ ...peers, self: 'here', serve: () => undefined });
+  const nodes = new MemoryNodes();
+  nodes.beforeRequest = (_node, _service, body) =>
+    body.includes('"step":"take"') ? beforeTake() : undefined;
+  here.backups.join(nodes.join('here'));
+  there.backups.join(nodes.join('there'));
   return { clock, ...here };
 }
 

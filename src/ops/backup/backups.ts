@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/clock.js';
 import type { IdSource } from '../../base/ids.js';
 import { BrokerError } from '../../core/errors.js';
-import { NO_PEERS, type Peers } from '../peers.js';
+import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.js';
 import {
   backupNotFound,
   NodeSnapshots,
@@ -11,14 +11,13 @@ import {
   type SnapshotBytes,
   type SnapshotSteps,
 } from './node-snapshots.js';
+import { BACKUP, type BackupStep } from '../services.js';
 
 /**
  * How long the partitions of a cluster may hold back confirmations, for each attempt. All snapshots must be taken within that time.
  * The last attempts accept a longer pause, because a slow cluster needs a backup too.
  */
 const HOLDS_MS = [80, 80, 80, 500, 5_000];
-
-const SERVICE = 'backup';
 
 export interface BackupSources {
   readonly led: () => readonly LedPartition[];
@@ -33,27 +32,22 @@ export interface OpenBackup {
   readonly partitions: readonly (PartitionHead & { readonly node: string })[];
 }
 
-interface Step {
-  readonly step: keyof SnapshotSteps;
-  readonly args: readonly unknown[];
-}
-
 /** Takes snapshots of all partitions, wherever they are led. It keeps nothing, so any node can serve any request of a backup. */
 export class Backups {
   /** Set by the composition root. */
   sources: BackupSources = { led: () => [], partitionCount: () => 1 };
   readonly #ids: IdSource;
   readonly #own: NodeSnapshots;
-  #peers: Peers = NO_PEERS;
+  #bus: NodeBus = SINGLE_NODE;
 
   constructor(clock: Clock, ids: IdSource) {
     this.#ids = ids;
     this.#own = new NodeSnapshots(() => this.sources.led(), clock);
   }
 
-  join(peers: Peers): void {
-    this.#peers = peers;
-    peers.serve(SERVICE, (question) => this.#run(question as Step));
+  join(bus: NodeBus): void {
+    this.#bus = bus;
+    BACKUP.serve(bus, (step) => this.#run(step));
   }
 
   async open(): Promise<OpenBackup> {
@@ -93,7 +87,7 @@ export class Backups {
   /** Undefined if a partition had to resume before the last snapshot was taken. */
   async #attempt(id: string, holdMs: number): Promise<OpenBackup | undefined> {
     const count = this.sources.partitionCount();
-    const nodes = count === 1 ? [this.#self] : this.#peers.nodes();
+    const nodes = count === 1 ? [this.#self] : this.#bus.members();
     const prepared = await Promise.allSettled(nodes.map((node) => this.#on(node, 'prepare', id)));
     const led = prepared.map((result) => (result.status === 'fulfilled' ? result.value : []));
     for (let partition = 0; partition < count; partition++) {
@@ -118,13 +112,13 @@ export class Backups {
     if (held.includes(false)) return undefined;
     return {
       id,
-      isCluster: this.#peers !== NO_PEERS,
+      isCluster: this.#bus !== SINGLE_NODE,
       partitions: heads.flat().sort((a, b) => a.partition - b.partition),
     };
   }
 
   get #self(): string {
-    return this.#peers.self;
+    return this.#bus.self;
   }
 
   async #on<Name extends keyof SnapshotSteps>(
@@ -133,18 +127,16 @@ export class Backups {
     ...args: Parameters<SnapshotSteps[Name]>
   ): Promise<Awaited<ReturnType<SnapshotSteps[Name]>>> {
     const isHere = node === this.#self;
-    const result = await (isHere
-      ? this.#run({ step, args })
-      : this.#peers.ask(node, SERVICE, { step, args }));
+    const result = await (isHere ? this.#run({ step, args }) : BACKUP.ask(this.#bus, node, { step, args }));
     return result as Awaited<ReturnType<SnapshotSteps[Name]>>;
   }
 
-  async #onAll(step: Step): Promise<readonly unknown[]> {
-    const [own, others] = await Promise.all([this.#run(step), this.#peers.askAll(SERVICE, step)]);
-    return [own, ...others.answers];
+  async #onAll(step: BackupStep): Promise<readonly unknown[]> {
+    const [own, others] = await Promise.all([this.#run(step), BACKUP.askAll(this.#bus, step)]);
+    return [own, ...others.answers.values()];
   }
 
-  async #run({ step, args }: Step): Promise<unknown> {
+  async #run({ step, args }: BackupStep): Promise<unknown> {
     return (this.#own[step] as (...given: readonly unknown[]) => Promise<unknown>).apply(this.#own, [
       ...args,
     ]);

@@ -1,31 +1,28 @@
 import type { Gatekeeper } from '../../core/access/gatekeeper.js';
-import type { Peers } from '../peers.js';
+import type { NodeBus } from '../../core/ports/node-bus.js';
 import type { Json } from '../api/responses/json.js';
 import type { History } from './history.js';
-import { addPoints, NO_RATES, roundRate, type Point, type Rates } from './series.js';
+import { addPoints, NO_RATES, roundRate, type Rates } from './series.js';
 import { UNKNOWN_HOST } from '../../core/access/resource.js';
+import type { AnswerTo } from '../../core/ports/services.js';
+import { HISTORY, type HistoryCall } from '../services.js';
 
-const SERVICE = 'history';
 /** Most resources whose rates a node tells another. */
 const RATES_PER_ANSWER_MAX = 10_000;
 
-type Question =
-  | { readonly ask: 'points'; readonly key: string }
-  | { readonly ask: 'total'; readonly clientId: string }
-  | { readonly ask: 'rates' }
-  | { readonly ask: 'depths'; readonly keys: readonly string[]; readonly ms: number };
+type Question = HistoryCall['request'];
 
 /** Adds up the histories of all nodes, each of which samples its own partitions. Nodes that do not answer are left out. */
 export class ClusterHistory {
   readonly #history: History;
   readonly #gate: Gatekeeper;
-  readonly #peers: Peers;
+  readonly #bus: NodeBus;
 
-  constructor(history: History, gate: Gatekeeper, peers: Peers) {
+  constructor(history: History, gate: Gatekeeper, bus: NodeBus) {
     this.#history = history;
     this.#gate = gate;
-    this.#peers = peers;
-    peers.serve(SERVICE, (question) => this.#answer(question as Question));
+    this.#bus = bus;
+    HISTORY.serve(bus, (question) => this.#answer(question));
   }
 
   pointsOf(key: string): Promise<Json<'History'>> {
@@ -39,30 +36,30 @@ export class ClusterHistory {
 
   /** See `History.rates`. */
   async rates(): Promise<(key: string) => Rates> {
-    const answers = (await this.#peers.askAll(SERVICE, { ask: 'rates' })).answers as [string, Rates][][];
-    const byNode = [this.#history.rates, ...answers.map((entries) => new Map(entries))];
+    const { answers } = await HISTORY.askAll(this.#bus, { ask: 'rates' });
+    const byNode = [this.#history.rates, ...Array.from(answers.values(), (entries) => new Map(entries))];
     return (key) => byNode.reduce((sum: Rates, rates) => addRates(sum, rates.get(key)), NO_RATES);
   }
 
   /** See `History.depthBefore`. */
   async depthsBefore(keys: readonly string[], ms: number): Promise<readonly number[]> {
-    const byNode = await this.#askAll<readonly number[]>({ ask: 'depths', keys, ms });
+    const byNode = await this.#askAll({ ask: 'depths', keys, ms });
     return keys.map((_, i) => byNode.reduce((sum, depths) => sum + (depths[i] ?? 0), 0));
   }
 
-  async #points(question: Question): Promise<Json<'History'>> {
+  async #points(question: Extract<Question, { ask: 'points' | 'total' }>): Promise<Json<'History'>> {
     return {
       intervalMs: this.#history.intervalMs,
-      points: addPoints(await this.#askAll<readonly Point[]>(question)),
+      points: addPoints(await this.#askAll(question)),
     };
   }
 
-  async #askAll<T>(question: Question): Promise<readonly T[]> {
-    const [own, others] = await Promise.all([this.#answer(question), this.#peers.askAll(SERVICE, question)]);
-    return [own, ...others.answers] as T[];
+  async #askAll<Q extends Question>(question: Q): Promise<readonly AnswerTo<HistoryCall, Q>[]> {
+    const [own, others] = await Promise.all([this.#answer(question), HISTORY.askAll(this.#bus, question)]);
+    return [own as AnswerTo<HistoryCall, Q>, ...others.answers.values()];
   }
 
-  async #answer(question: Question): Promise<unknown> {
+  async #answer(question: Question): Promise<HistoryCall['answer']> {
     const history = this.#history;
     switch (question.ask) {
       case 'points':

@@ -5,17 +5,14 @@ import { BrokerError } from '../../core/errors.js';
 import type { WaitingRoute } from '../trace/route-waits.js';
 import type { RouteDefinition } from './definition.js';
 import type { RouteParts } from './parts.js';
-import { ROUTE, ROUTE_KIND, ROUTES_SERVICE, INTERNAL_SUBSCRIPTION_KIND } from './records.js';
+import { ROUTE, ROUTE_KIND, INTERNAL_SUBSCRIPTION_KIND } from './records.js';
 import type { RunningRoutes, Tally } from './running-routes.js';
 import type { BodyBudget } from '../../base/body-budget.js';
-import { NO_PEERS, type Peers } from '../peers.js';
-import type { RouteQuestion } from './route-peers.js';
+import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.js';
 import { deferred } from '../../base/deferred.js';
 import { ON_CONTROLLER } from '../../core/ports/placement.js';
-import { LeaderCall } from '../../connectors/kit/forwarding/leader-call.js';
+import { ROUTES, ROUTES_DECLARED } from '../services.js';
 import { repeatIfInterrupted } from '../../connectors/kit/forwarding/repeat.js';
-
-const DECLARED_SERVICE = 'routes-declared';
 
 interface HostParts extends Omit<RouteParts, 'manager' | 'compilePattern' | 'batchMemory'> {
   /** The memory for requests, from which batches take theirs. */
@@ -32,7 +29,7 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
   readonly #applyDeclarations: ApplyDeclarations;
   readonly #tallies = new Map<string, Tally>();
   readonly #hasDeclared = deferred<undefined>();
-  #peers: Peers = NO_PEERS;
+  #bus: NodeBus = SINGLE_NODE;
   #unwatch: readonly (() => void)[] = [];
   /** Resolves when the routes of earlier parts have stopped. */
   #stopped: Promise<unknown> = Promise.resolve();
@@ -45,9 +42,9 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
     this.#applyDeclarations = applyDeclarations;
   }
 
-  join(peers: Peers): void {
-    this.#peers = peers;
-    peers.serve(ROUTES_SERVICE, (question) => this.running?.sharing.answer(question as RouteQuestion) ?? []);
+  join(bus: NodeBus): void {
+    this.#bus = bus;
+    ROUTES.serve(bus, (question) => this.running?.sharing.answer(question) ?? []);
   }
 
   /** Call it when the connectors have started. In a cluster, call it again when more have, or when this node begins to lead. */
@@ -73,12 +70,9 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
    * answered for half a minute. A message that came earlier would miss its route.
    */
   untilDeclared({ placement }: Pick<RouteParts, 'placement'>): Promise<unknown> | undefined {
-    const declared = new LeaderCall(placement, {
-      name: DECLARED_SERVICE,
-      run: () => this.#hasDeclared.promise,
-    });
+    const declared = ROUTES_DECLARED.serve(placement, () => this.#hasDeclared.promise);
     if (this.#declared.length === 0 || !placement.isPartitioned) return undefined;
-    return repeatIfInterrupted(() => declared.call(ON_CONTROLLER, undefined)).catch(() => undefined);
+    return repeatIfInterrupted(() => declared.ask(ON_CONTROLLER, undefined)).catch(() => undefined);
   }
 
   /** Stores the routes of the configuration, and runs all routes. */
@@ -148,7 +142,7 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
     return (this.running = new RunningRoutes(
       all,
       this.#tallies,
-      shared && ((own) => new shared.RouteSharing(all, this.#peers, own)),
+      shared && ((own) => new shared.RouteSharing(all, this.#bus, own)),
     ));
   }
 }

@@ -11,9 +11,6 @@ export { INTERNAL_SUBSCRIPTION_KIND } from '../../connectors/kit/resources/route
 
 export const ROUTE_LABEL_PREFIX = 'route ';
 
-/** The service through which nodes ask each other about their routes. */
-export const ROUTES_SERVICE = 'routes';
-
 /** The channel whose leader runs a route. */
 export type RoutePlace = { readonly queue: ChannelName } | { readonly log: ChannelName };
 

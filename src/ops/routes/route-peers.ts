@@ -1,8 +1,8 @@
 import { realTime, type Clock } from '../../base/clock.js';
 import { realSleep } from '../../base/within.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import type { Peers } from '../peers.js';
-import { ROUTES_SERVICE } from './records.js';
+import type { NodeBus } from '../../core/ports/node-bus.js';
+import { ROUTES } from '../services.js';
 
 /** How often, and how many times, the other nodes are asked about a route that is moving. */
 const POLL = { ms: 25, max: 80 } as const;
@@ -17,22 +17,19 @@ export interface RouteStatus {
   readonly problem?: string | undefined;
 }
 
-/** Both have ids of routes. `held` is answered with those that a node runs or is about to run, and `status` with a `RouteStatus` for each that it runs. */
-export type RouteQuestion = { readonly held: readonly string[] } | { readonly status: readonly string[] };
-
 /** Asks the other nodes about their routes. A node that does not answer loses its lease, and its batches with it. */
 export class RoutePeers {
-  readonly #peers: Peers;
+  readonly #bus: NodeBus;
   readonly #clock: Clock;
   readonly #ownStatuses: (ids: readonly string[]) => Promise<readonly RouteStatus[]>;
   #next: { readonly ids: Set<string>; readonly found: Promise<ReadonlyMap<string, RouteStatus>> } | undefined;
 
   constructor(
-    peers: Peers,
+    bus: NodeBus,
     clock: Clock,
     ownStatuses: (ids: readonly string[]) => Promise<readonly RouteStatus[]>,
   ) {
-    this.#peers = peers;
+    this.#bus = bus;
     this.#clock = clock;
     this.#ownStatuses = ownStatuses;
   }
@@ -45,8 +42,8 @@ export class RoutePeers {
     let held = ids;
     for (let polls = 0; polls < POLL.max && held.some(isWanted); polls++) {
       if (polls > 0) await realSleep(this.#clock, POLL.ms);
-      const { answers } = await this.#peers.askAll(ROUTES_SERVICE, { held } satisfies RouteQuestion);
-      held = answers.flat() as string[];
+      const { answers } = await ROUTES.askAll(this.#bus, { held });
+      held = [...answers.values()].flat();
     }
     return held;
   }
@@ -69,9 +66,9 @@ export class RoutePeers {
       const status = [...ids].filter((id) => !found.has(id));
       const [own, { answers }] = await Promise.all([
         this.#ownStatuses(status),
-        this.#peers.askAll(ROUTES_SERVICE, { status } satisfies RouteQuestion),
+        ROUTES.askAll(this.#bus, { status }),
       ]);
-      for (const one of [...own, ...(answers.flat() as RouteStatus[])]) found.set(one.id, one);
+      for (const one of [own, ...answers.values()].flat()) found.set(one.id, one);
       if (found.size === ids.size || realTime(this.#clock).now() >= until) return found;
       await realSleep(this.#clock, POLL.ms);
     }

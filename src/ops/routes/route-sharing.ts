@@ -1,12 +1,13 @@
 import type { Resource } from '../../connectors/kit/resources/resources.js';
 import type { WaitingRoute } from '../trace/route-waits.js';
-import type { Peers } from '../peers.js';
+import type { NodeBus } from '../../core/ports/node-bus.js';
 import { findEndpoint, sourceName } from './names.js';
 import type { RouteParts } from './parts.js';
 import { findRoute, ROUTE_KIND, type RouteRecord } from './records.js';
-import { RoutePeers, type RouteQuestion, type RouteStatus } from './route-peers.js';
+import { RoutePeers, type RouteStatus } from './route-peers.js';
 import type { OwnRoute, OwnRoutes, Sharing } from './sharing.js';
 import { placeOf } from './place.js';
+import type { RouteCall } from '../services.js';
 
 const NOT_RUNNING = 'No node runs it at the moment, so its backlog is unknown. See `polymq cluster status`.';
 
@@ -22,10 +23,10 @@ export class RouteSharing implements Sharing {
   #nextClaim: { readonly ids: string[]; readonly held: Promise<readonly string[]> } | undefined;
   #isStopped = false;
 
-  constructor(parts: RouteParts, peers: Peers, own: OwnRoutes) {
+  constructor(parts: RouteParts, bus: NodeBus, own: OwnRoutes) {
     this.#parts = parts;
     this.#own = own;
-    this.#peers = new RoutePeers(peers, parts.clock, (ids) => this.#statuses(ids));
+    this.#peers = new RoutePeers(bus, parts.clock, (ids) => this.#statuses(ids));
   }
 
   async untilReleased(id: string): Promise<void> {
@@ -78,7 +79,7 @@ export class RouteSharing implements Sharing {
     stopFormer?.();
   }
 
-  async answer(question: RouteQuestion): Promise<readonly (string | RouteStatus)[]> {
+  async answer(question: RouteCall['request']): Promise<RouteCall['answer']> {
     if ('status' in question) return this.#statuses(question.status);
     const held = new Set(this.#own.held().map(({ record }) => record.id));
     return question.held.filter((id) => held.has(id) || this.#belongsHere(id));

@@ -4,7 +4,7 @@ import type { LocalSource } from './local-source.js';
 import type { NameWatch } from './name-watch.js';
 import type { Readers } from './readers.js';
 import type { RouteRecord } from './records.js';
-import type { RouteQuestion, RouteStatus } from './route-peers.js';
+import type { RouteCall } from '../services.js';
 import type { Route } from './route.js';
 
 export interface OwnRoute {
@@ -37,7 +37,7 @@ export interface Sharing {
   follow(id: string): void;
   flowOf(record: RouteRecord): Resource['flow'];
   waitingRoutes(): Promise<readonly WaitingRoute[]>;
-  answer(question: RouteQuestion): Promise<readonly (string | RouteStatus)[]>;
+  answer(question: RouteCall['request']): Promise<RouteCall['answer']>;
   stop(): void;
 }
 

@@ -2,7 +2,8 @@ import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import type { Origin } from '../../core/access/resource.js';
 import type { Json } from '../api/responses/json.js';
-import { NO_PEERS, type Peers } from '../peers.js';
+import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.js';
+import { AUDIT } from '../services.js';
 
 export const AUDIT_TYPES = ['login', 'login-failed', 'denied', 'resource', 'user', 'read'] as const;
 type AuditType = (typeof AUDIT_TYPES)[number];
@@ -38,16 +39,16 @@ export class AuditLog {
   readonly #log: Log | undefined;
   readonly #sections: Partial<Record<AuditType, Section>> = {};
   #sequence = 0;
-  #peers: Peers = NO_PEERS;
+  #bus: NodeBus = SINGLE_NODE;
 
   constructor(clock: Clock, log: Log | undefined) {
     this.#clock = clock;
     this.#log = log;
   }
 
-  join(peers: Peers): void {
-    this.#peers = peers;
-    peers.serve('audit', (query) => this.#find(query as AuditQuery));
+  join(bus: NodeBus): void {
+    this.#bus = bus;
+    AUDIT.serve(bus, (query) => this.#find(query));
   }
 
   /** A repeat within a minute only raises the count, because HTTP clients log in with every request. */
@@ -90,8 +91,8 @@ export class AuditLog {
 
   /** The entries of all nodes, newest first. */
   async list(query: AuditQuery): Promise<Json<'AuditList'>> {
-    const { answers, unreachable } = await this.#peers.askAll('audit', query);
-    const entries = [this.#find(query), ...(answers as Entry[][])].flat().sort((a, b) => b.at - a.at);
+    const { answers, unreachable } = await AUDIT.askAll(this.#bus, query);
+    const entries = [this.#find(query), ...answers.values()].flat().sort((a, b) => b.at - a.at);
     return { entries: entries.slice(0, query.max), unreachableNodes: unreachable };
   }
 
@@ -101,7 +102,7 @@ export class AuditLog {
       .filter(({ key }) => key.includes(search))
       .sort((a, b) => b.sequence - a.sequence)
       .slice(0, max)
-      .map(({ entry }) => ({ ...entry, node: this.#peers.label }));
+      .map(({ entry }) => ({ ...entry, node: this.#bus.label }));
   }
 
   /** Every change is written. Of the other types, the next line says how many were skipped. */

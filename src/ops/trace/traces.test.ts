@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { MemoryNodes } from '../../../test/support/cluster/memory-nodes.js';
 import type { ByteWriter } from '../../base/bytes.js';
 import { channelName } from '../../core/channel-name.js';
 import { LazyContent } from '../../core/ports/lazy-content.js';
 import { MessageEvents, type MessageEvent } from '../../core/ports/observer.js';
-import type { Peers } from '../peers.js';
 import type { TraceStore } from './store.js';
 import { Tracer } from './tracer.js';
 import { Traces } from './traces.js';
@@ -27,24 +27,11 @@ function node(settings: Partial<typeof SETTINGS> = {}, id = 'a', keepsContent = 
   return { events, traces, store: traces.tracer.store, emit };
 }
 
-/** Nodes that reach each other through JSON. */
+/** Nodes that reach each other over one bus, beside some that never answer. */
 function network(unreachable = 0): (traces: Traces) => Promise<void> {
-  const services = new Map<Traces, (question: unknown) => unknown>();
-  const copy = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
-  return (traces) => {
-    const peers: Pick<Peers, 'serve' | 'askAll'> = {
-      serve: (service, answer) => {
-        if (service === 'trace') services.set(traces, answer);
-      },
-      askAll: async (_service, question) => ({
-        answers: [...services]
-          .filter(([other]) => other !== traces)
-          .map(([, answer]) => copy(answer(copy(question)))),
-        unreachable,
-      }),
-    };
-    return traces.join(peers);
-  };
+  const nodes = new MemoryNodes();
+  for (let silent = 0; silent < unreachable; silent++) nodes.join();
+  return (traces) => traces.join(nodes.join());
 }
 
 /** All events, oldest first, each with a copy of its message. */

@@ -1,12 +1,13 @@
 import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
 import { MESSAGE_EVENT_KINDS } from '../../core/ports/observer.js';
-import { NO_PEERS, type Peers } from '../peers.js';
+import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.js';
 import { withMovesLinked } from './moves.js';
 import type { WaitingRoute } from './route-waits.js';
 import type { SearchAnswer, SearchQuestion } from './search/question.js';
 import type { TraceRule } from './selection.js';
 import type { Forgotten, TracedEvent } from './store.js';
 import type { DatedRule, TraceAnswer, TraceQuestion, Tracer } from './tracer.js';
+import { TRACE, TRACE_SEARCH } from '../services.js';
 
 /** Most events in one trace, and from one node in one answer. */
 export const TRACE_EVENTS_MAX = 10_000;
@@ -15,8 +16,6 @@ const ID_CHANGES_MAX = 40;
 
 type LoadDecoders = (clientId: string | undefined) => Promise<readonly BodyDecoder[]>;
 
-const SERVICE = 'trace';
-const SEARCH_SERVICE = 'trace-search';
 /** How long a node searches for a request of its own, and for another node, which waits 3 s for the answer. */
 const OWN_SEARCH_MS_MAX = 10_000;
 const PEER_SEARCH_MS_MAX = 2_000;
@@ -41,7 +40,7 @@ export type TraceCursor = Readonly<Record<string, number>>;
 export class Traces {
   readonly tracer: Tracer;
   readonly waitingRoutes: () => Promise<readonly WaitingRoute[]>;
-  #peers: Pick<Peers, 'askAll'> = NO_PEERS;
+  #bus: NodeBus = SINGLE_NODE;
   #loadDecoders: LoadDecoders = async () => [];
 
   constructor(tracer: Tracer, waitingRoutes: Traces['waitingRoutes'] = async () => []) {
@@ -50,12 +49,10 @@ export class Traces {
   }
 
   /** Starts to answer the other nodes, and takes over a rule that was set on them at run time. Never rejects. */
-  async join(peers: Pick<Peers, 'serve' | 'askAll'>): Promise<void> {
-    this.#peers = peers;
-    peers.serve(SERVICE, (question) => this.tracer.answer(question as TraceQuestion));
-    peers.serve(SEARCH_SERVICE, (question) =>
-      this.#searchHere(question as SearchQuestion, PEER_SEARCH_MS_MAX),
-    );
+  async join(bus: NodeBus): Promise<void> {
+    this.#bus = bus;
+    TRACE.serve(bus, (question) => this.tracer.answer(question));
+    TRACE_SEARCH.serve(bus, (question) => this.#searchHere(question, PEER_SEARCH_MS_MAX));
     await this.#ask({});
   }
 
@@ -118,10 +115,10 @@ export class Traces {
   async search(question: SearchQuestion): Promise<{ answers: SearchAnswer[]; gaps: Gaps }> {
     const [own, others] = await Promise.all([
       this.#searchHere(question, OWN_SEARCH_MS_MAX),
-      this.#peers.askAll(SEARCH_SERVICE, question),
+      TRACE_SEARCH.askAll(this.#bus, question),
     ]);
     return {
-      answers: [own, ...(others.answers as readonly SearchAnswer[])],
+      answers: [own, ...others.answers.values()],
       gaps: { unreachableNodes: others.unreachable },
     };
   }
@@ -137,8 +134,8 @@ export class Traces {
   /** Every question carries this node's rule and every answer the other node's, so the newest rule spreads. */
   async #ask(question: TraceQuestion): Promise<{ answers: TraceAnswer[]; gaps: Gaps }> {
     const { tracer } = this;
-    const others = await this.#peers.askAll(SERVICE, { ...question, rule: tracer.rule });
-    const answers = [tracer.answer(question), ...(others.answers as readonly TraceAnswer[])];
+    const others = await TRACE.askAll(this.#bus, { ...question, rule: tracer.rule });
+    const answers = [tracer.answer(question), ...others.answers.values()];
     for (const { rule } of answers) tracer.adopt(rule);
     return { answers, gaps: { unreachableNodes: others.unreachable } };
   }

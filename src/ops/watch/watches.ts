@@ -1,33 +1,33 @@
 import { BrokerError } from '../../core/errors.js';
-import type { Peers } from '../peers.js';
+import type { NodeBus } from '../../core/ports/node-bus.js';
 import type { NodeWatch } from './node-watch.js';
 import { WATCH_LIMITS, type WatchAnswer, type WatchParts, type WatchQuestion } from './types.js';
+import { WATCH } from '../services.js';
 
-const SERVICE = 'watch';
 const NOTHING: WatchAnswer = { isNew: false, messages: [], next: 0, warnings: [] };
 
 /** This node's part of all live watches, and the way to the other nodes' parts. Their code loads with the first watch. */
 export class Watches {
   readonly parts: WatchParts;
   readonly self: string;
-  readonly #peers: Peers;
+  readonly #bus: NodeBus;
   readonly #open = new Map<string, NodeWatch>();
   #isStopped = false;
 
-  constructor(parts: WatchParts, peers: Peers) {
+  constructor(parts: WatchParts, bus: NodeBus) {
     this.parts = parts;
-    this.self = peers.self;
-    this.#peers = peers;
-    peers.serve(SERVICE, (question) => this.#answer(question as WatchQuestion));
+    this.self = bus.self;
+    this.#bus = bus;
+    WATCH.serve(bus, (question) => this.#answer(question));
   }
 
   nodes(): readonly string[] {
-    return this.#peers.nodes();
+    return this.#bus.members();
   }
 
   async ask(node: string, question: WatchQuestion): Promise<WatchAnswer> {
     if (node === this.self) return this.#answer(question);
-    return (await this.#peers.ask(node, SERVICE, question)) as WatchAnswer;
+    return WATCH.ask(this.#bus, node, question);
   }
 
   stop(): void {

@@ -1,6 +1,7 @@
 import { ON_CONTROLLER, spreadsByDefault, type RoutingTarget } from '../../../core/ports/placement.js';
-import type { ConnectorPeers } from '../../kit/cluster-nodes.js';
-import { LeaderCall } from '../../kit/forwarding/leader-call.js';
+import type { PartitionedNode } from '../../kit/cluster-nodes.js';
+import { BrokerError } from '../../../core/errors.js';
+import type { ServedBy } from '../../../core/ports/services.js';
 import type { LoginResult } from '../access/connector-access.js';
 import { decodeSelector } from '../amqp10/links/queue-selector.js';
 import type { OpenSender } from '../channel/cluster-ports.js';
@@ -17,11 +18,11 @@ import { Topology, type TopologyParts } from '../topology/topology.js';
 import { changeInParts, dropTransient, vhostChange } from '../topology/transient.js';
 import { Vhost } from '../topology/vhost.js';
 import { ReplyError } from '../wire/reply.js';
-import { SERVICE, type ControllerCall } from './calls.js';
+import { CONTROLLER_CALLS, NODE_CALLS, type ControllerCall, type Handlers } from './calls.js';
 import { CLUSTER_LIMITS } from './limits.js';
 import { ClusterLocks } from './locks.js';
 import { Membership } from './membership.js';
-import { Nodes, type Handlers } from './nodes.js';
+import { NodeList } from './node-list.js';
 import { QueueDeletions } from './queue-deletions.js';
 import { QueueUses } from './queue-uses.js';
 import { RemoteReplies } from './remote-replies.js';
@@ -53,18 +54,18 @@ export class AmqpCluster {
     askOthers: (action, key) => this.reports.afterShovel(action, key),
   };
   readonly #parts: ClusterParts;
-  readonly #nodes: Nodes;
+  readonly #nodes: NodeList;
   readonly #retries: Retries;
   readonly #membership: Membership;
   readonly #plans = new WeakMap<ShovelRecord, ShovelPlan>();
   readonly #stops: (() => void)[];
-  #controller: LeaderCall<ControllerCall, undefined> | undefined;
+  #controller: ServedBy<typeof CONTROLLER_CALLS> | undefined;
   #swept = Promise.resolve();
   #wasUnlisted = false;
 
-  constructor(parts: ClusterParts, peers: ConnectorPeers) {
+  constructor(parts: ClusterParts, peers: PartitionedNode) {
     const { broker, clock, config, events, limits, log, placement } = parts;
-    const nodes = new Nodes(peers, broker.registry);
+    const nodes = new NodeList(peers, broker.registry);
     const retries = new Retries(peers, log);
     const locks = new ClusterLocks(placement);
     const topology = new Topology(parts, {
@@ -113,17 +114,17 @@ export class AmqpCluster {
 
   start(context: AdminContext, delays: DelayQueues, loadApi: () => Promise<Api>): void {
     const { topology } = this;
-    this.#controller = new LeaderCall<ControllerCall, undefined>(context.placement, {
-      name: SERVICE,
-      async run([name, given]): Promise<undefined> {
+    this.#controller = CONTROLLER_CALLS.serve(
+      context.placement,
+      async ([name, given]): Promise<undefined> => {
         if (name === 'bound')
           await topology.reportBinding(topology.vhosts.recorded(given.vhost), bindingOfRecord(given));
         else await delays.review(topology.vhosts.known(given[0]) ?? new Vhost(given[0]), given[1]);
       },
-    });
+    );
     this.#stops.push(
       this.#controller.stop,
-      this.#nodes.serve(this.#handlers(context, loadApi)),
+      this.#serve(this.#handlers(context, loadApi)),
       this.#nodes.peers.watchMembers(() => void this.#membership.update()),
       this.#watchDepartures(),
       followSharedVhosts(context),
@@ -136,6 +137,16 @@ export class AmqpCluster {
         this.reports.send();
         await this.#retries.pause(CLUSTER_LIMITS.tickMs);
       }
+    });
+  }
+
+  #serve(handlers: Handlers): () => void {
+    return NODE_CALLS.serve(this.#nodes.peers, ([name, question], from) => {
+      if (Object.hasOwn(handlers, name)) return handlers[name](question as never, from);
+      throw new BrokerError(
+        'precondition',
+        `Node ${this.#nodes.self} does not know the call '${name}'. Upgrade that node`,
+      );
     });
   }
 
@@ -206,7 +217,8 @@ export class AmqpCluster {
 
   stop(): void {
     // The others then need not wait until this node has been silent for long enough.
-    if (this.#nodes.isListed) void this.#nodes.askAll('leave', null);
+    if (this.#nodes.isListed)
+      void NODE_CALLS.askAll(this.#nodes.peers, ['leave', null], this.#nodes.audience());
     this.#membership.isLeading = false;
     this.#retries.stop();
     for (const stop of this.#stops.splice(0)) stop();
@@ -215,7 +227,7 @@ export class AmqpCluster {
   /** Does nothing on the controller's leader itself, whose own watchers have seen the change. */
   async tellController(call: ControllerCall): Promise<void> {
     if (!this.#parts.placement.owns(ON_CONTROLLER))
-      await this.#retries.repeat(async () => this.#controller?.call(ON_CONTROLLER, call));
+      await this.#retries.repeat(async () => this.#controller?.ask(ON_CONTROLLER, call));
   }
 
   /** Checks a login by the current users, and then counts the other nodes' connections if a limit needs them. */

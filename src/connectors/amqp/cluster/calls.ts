@@ -1,14 +1,15 @@
 // What the AMQP connectors of two nodes ask each other. The previous release makes and answers these calls too, so never change a name or a field.
+import { json, NOTHING } from '../../../core/ports/service-codecs.js';
+import { declareService, type Call } from '../../../core/ports/services.js';
 import type { ResourceAlarm } from '../../../core/queue-types.js';
 import type { ClientFacts, Occupant, Wants } from '../model/clients.js';
 import type { ShovelStatus } from '../model/shovels.js';
 import type { ShovelAction } from '../shovels/running.js';
 import type { BindingRecord } from '../topology/records.js';
-
-export const SERVICE = 'amqp.nodes';
+import { CLUSTER_LIMITS } from './limits.js';
 
 /** The question and the answer of each call to a node. */
-export interface Calls {
+interface Calls {
   /** The answer says whether the node is listed. */
   ping: [null, boolean];
   leave: [null, unknown];
@@ -23,12 +24,42 @@ export interface Calls {
 }
 
 /** Their answers are large, or wait for the store. */
-export const SLOW_CALLS: readonly (keyof Calls)[] = ['replies', 'shovel', 'figures'];
+const SLOW_CALLS: readonly (keyof Calls)[] = ['replies', 'shovel', 'figures'];
+
+/** The answer is undefined if the node does not run the connector, and so has no clients. */
+type NodeCall = {
+  [Name in keyof Calls]: Call<readonly [Name, Calls[Name][0]], Calls[Name][1] | undefined>;
+}[keyof Calls];
+
+export type Handlers = {
+  readonly [Name in keyof Calls]: (
+    question: Calls[Name][0],
+    from: string,
+  ) => Calls[Name][1] | Promise<Calls[Name][1]>;
+};
+
+export const NODE_CALLS = declareService<NodeCall>({
+  name: 'amqp.nodes',
+  since: '0.7.0',
+  target: 'node',
+  request: json(),
+  answer: json(),
+  timeoutMs: ([name]) => (SLOW_CALLS.includes(name) ? CLUSTER_LIMITS.slowAnswerMs : CLUSTER_LIMITS.answerMs),
+  isOptional: true,
+});
 
 /** What a node tells the controller's leader, which runs the migrations and the delay queues. */
 export type ControllerCall =
   | readonly ['bound', BindingRecord]
   | readonly ['delays', readonly [vhost: string, isDeleted: boolean]];
+
+export const CONTROLLER_CALLS = declareService<Call<ControllerCall, undefined>>({
+  name: 'amqp.nodes',
+  since: '0.7.0',
+  target: 'leader',
+  request: json(),
+  answer: NOTHING,
+});
 
 export interface UsesQuestion {
   readonly vhost: string;

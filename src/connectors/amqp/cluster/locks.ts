@@ -2,7 +2,7 @@ import { BrokerError } from '../../../core/errors.js';
 import { CONTROLLER_FENCE, ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
 import { LeaderPermits } from '../../kit/delivery/leader-permits.js';
 import { NameLocks, type Names, type Locked, type Locks } from '../topology/name-locks.js';
-import { decodeJson, encodeJson } from './nodes.js';
+import { json } from '../../../core/ports/service-codecs.js';
 
 /** How many leaders in a row may grant the locks for one change. */
 const GRANTS_MAX = 5;
@@ -27,14 +27,14 @@ export class ClusterLocks implements Locks {
             await placement.confirmed();
             await new Promise<void>((release) => grant(release));
           };
-          locks.run(decodeJson(request) as Names, hold).catch(() => grant(undefined));
+          locks.run(json<Names>().decode(request), hold).catch(() => grant(undefined));
         }),
     });
     this.close = this.#permits.close;
   }
 
   async run<T>({ exclusive, shared = [] }: Names, change: Locked<T>): Promise<T> {
-    const names = encodeJson({ exclusive: [...exclusive], shared: [...shared] });
+    const names = json<Names>().encode({ exclusive: [...exclusive], shared: [...shared] });
     for (let grants = 0; grants < GRANTS_MAX; grants++) {
       const release = await this.#permits.take(new AbortController().signal, names);
       if (release === undefined) break;

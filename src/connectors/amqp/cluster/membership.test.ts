@@ -1,13 +1,18 @@
 import { expect, it, vi } from 'vitest';
 import { Membership } from './membership.js';
 
+const answerOf = async (isListed: boolean | undefined, failure: string): Promise<Buffer> =>
+  isListed === undefined ? Promise.reject(new Error(failure)) : Buffer.from(String(isListed));
+
 it('lists a returning node only when it has seen that it was unlisted', async () => {
   const answers = new Map([['returning', true]]);
   const nodes = {
     self: 'leader',
     listed: ['leader', 'returning'],
-    peers: { members: () => ['leader', 'returning', 'starting'] },
-    ask: async (node: string) => answers.get(node) ?? Promise.reject(new Error('It has no bus yet')),
+    peers: {
+      members: () => ['leader', 'returning', 'starting'],
+      request: (node: string) => answerOf(answers.get(node), 'It has no bus yet'),
+    },
   };
   const change = vi.fn(async ([{ value }]) => (nodes.listed = value));
   const membership = new Membership({ nodes, broker: { change } } as never);
@@ -47,8 +52,10 @@ it.each([
 ])('finds a survivor among the listed nodes that have lost their lease if one %s', async (_, answers) => {
   const nodes = {
     listed: ['away'],
-    peers: { members: () => ['leader'] },
-    ask: async () => answers || Promise.reject(new Error('It is not connected to NATS')),
+    peers: {
+      members: () => ['leader'],
+      request: () => answerOf(answers || undefined, 'It is not connected to NATS'),
+    },
   };
   expect(await new Membership({ nodes } as never).hasSurvivor()).toBe(answers);
 });

@@ -4,10 +4,11 @@ import type { Broker } from '../../../core/broker-api.js';
 import { ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
 import { MEMBERSHIP } from '../topology/sharing.js';
 import { CLUSTER_LIMITS } from './limits.js';
-import type { Nodes } from './nodes.js';
+import { NODE_CALLS } from './calls.js';
+import type { NodeList } from './node-list.js';
 
 interface MembershipParts {
-  readonly nodes: Nodes;
+  readonly nodes: NodeList;
   readonly broker: Broker;
   readonly placement: Placement;
   readonly log: Log;
@@ -37,7 +38,7 @@ export class Membership {
     if (nodes.isListed) return true;
     const members = nodes.peers.members();
     const answers = nodes.listed.map((node) => {
-      const answer = nodes.ask(node, 'ping', null);
+      const answer = NODE_CALLS.ask(nodes.peers, node, ['ping', null]);
       // A running node may have lost its lease while NATS elected leaders.
       return members.includes(node) ? answer : answer.catch(() => false);
     });
@@ -92,7 +93,7 @@ export class Membership {
         if (
           node === nodes.self ||
           this.#everListed.get(node) === undefined ||
-          (await nodes.ask(node, 'ping', null)) !== true
+          (await NODE_CALLS.ask(nodes.peers, node, ['ping', null])) !== true
         )
           joining.push(node);
       });
@@ -111,7 +112,7 @@ export class Membership {
     const now = nodes.peers.monotonicMs();
     const since = this.#silentSince.get(node) ?? now;
     this.#silentSince.set(node, since);
-    nodes.ask(node, 'ping', null).then(
+    NODE_CALLS.ask(nodes.peers, node, ['ping', null]).then(
       () => this.#silentSince.delete(node),
       () => undefined,
     );

@@ -18,14 +18,15 @@ import {
   type NodeRecord,
 } from '../topology/transient.js';
 import type { Vhost } from '../topology/vhost.js';
-import type { Use, UsesQuestion } from './calls.js';
-import type { Answers, Nodes } from './nodes.js';
+import { NODE_CALLS, type Use, type UsesQuestion } from './calls.js';
+import type { NodeList } from './node-list.js';
 import type { Retries } from './retries.js';
+import type { Answers } from '../../../core/ports/services.js';
 
 type Resource = Binding['destination'];
 
 export interface QueueParts {
-  readonly nodes: Nodes;
+  readonly nodes: NodeList;
   readonly retries: Retries;
   readonly broker: Broker;
   readonly topology: Topology;
@@ -68,7 +69,8 @@ export class QueueUses implements RemoteUses {
     const question = { vhost: vhost.name, names: [queue.name], waits: true };
     return retries.repeat(async () => {
       const [owner] = queue.alive ? this.nodesOf(vhost, queue) : [];
-      if (owner !== undefined && (await nodes.ask(owner, 'uses', question)) === undefined) throw unanswered();
+      if (owner !== undefined && (await NODE_CALLS.ask(nodes.peers, owner, ['uses', question])) === undefined)
+        throw unanswered();
     });
   }
 
@@ -141,7 +143,7 @@ export class QueueUses implements RemoteUses {
 
   /** Fetches the other nodes' uses of queues whose locks the caller may hold. Resolves with whether every node has answered. */
   async recount(vhost: Vhost, queues: readonly Queue[]): Promise<boolean> {
-    return (await this.#count(vhost, queues, false, Infinity)).isComplete;
+    return (await this.#count(vhost, queues, false, Infinity)).unreachable === 0;
   }
 
   /** A slow node is not awaited once the others have reported `enough` consumers. */
@@ -150,14 +152,12 @@ export class QueueUses implements RemoteUses {
     queues: readonly Queue[],
     waits: boolean,
     enough: number,
-  ): Promise<Answers<'uses'>> {
+  ): Promise<Answers<readonly Use[]>> {
     const question = { vhost: vhost.name, names: queues.map(({ name }) => name), waits };
     const consumersIn = (uses: readonly Use[]): number => uses.reduce((sum, [count]) => sum + count, 0);
-    const result = await this.#parts.nodes.askAll(
-      'uses',
-      question,
-      (some) => consumersIn(some.flat()) >= enough,
-    );
+    const { nodes } = this.#parts;
+    const audience = nodes.audience<readonly Use[]>((some) => consumersIn(some.flat()) >= enough);
+    const result = await NODE_CALLS.askAll(nodes.peers, ['uses', question], audience);
     for (const [i, queue] of queues.entries()) {
       const uses = Array.from(result.answers.values(), (all): Use => all[i] ?? [0, 0]);
       queue.consumersElsewhere = consumersIn(uses);

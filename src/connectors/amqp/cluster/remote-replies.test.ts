@@ -9,12 +9,13 @@ import { RemoteReplies } from './remote-replies.js';
 it('sends the waiting replies as soon as a silent node answers again', async () => {
   const clock = new ManualClock();
   const node = { isSilent: true, bodies: [] as string[] };
-  const ask = async (_node: string, _name: string, replies: readonly Reply[]): Promise<unknown> => {
+  const request = async (_node: string, _service: unknown, body: Buffer): Promise<Buffer> => {
+    const [, replies] = JSON.parse(body.toString()) as [string, readonly Reply[]];
     if (node.isSilent) return new Promise(() => undefined);
     for (const { parts = [] } of replies) node.bodies.push(Buffer.from(parts[2]!, 'base64').toString());
-    return [];
+    return Buffer.from('[]');
   };
-  const nodes = { self: 'server', listed: ['server', 'client'], peers: { clock }, ask };
+  const nodes = { self: 'server', listed: ['server', 'client'], peers: { clock, request } };
   const drop = vi.fn();
   const requester = new RemoteReplies(nodes as never, { events: { drop } } as never).find(
     { name: '/' } as never,

@@ -6,8 +6,8 @@ import { AMQP_LIMITS } from '../config.js';
 import { resourceKey } from '../topology/records.js';
 import type { Vhost } from '../topology/vhost.js';
 import { CLUSTER_LIMITS } from './limits.js';
-import type { Nodes } from './nodes.js';
-import type { Reply } from './calls.js';
+import type { NodeList } from './node-list.js';
+import { NODE_CALLS, type Reply } from './calls.js';
 import type { SessionServices } from '../channel/host.js';
 
 type Parts = Pick<SessionServices, 'clock' | 'events' | 'topology'>;
@@ -19,13 +19,13 @@ interface Outgoing {
 
 /** Carries direct replies to the requester's node, whose id ends the reply's name. As on one node, they arrive in order and at most once. */
 export class RemoteReplies extends DirectReplies {
-  readonly #nodes: Nodes;
+  readonly #nodes: NodeList;
   readonly #parts: Parts;
   /** The replies that wait, for each node that has a call under way. */
   readonly #outgoing = new Map<string, Outgoing>();
   readonly #absent = new LinkedMap<string, true>();
 
-  constructor(nodes: Nodes, parts: Parts) {
+  constructor(nodes: NodeList, parts: Parts) {
     super();
     this.#nodes = nodes;
     this.#parts = parts;
@@ -83,7 +83,7 @@ export class RemoteReplies extends DirectReplies {
 
   async #call(node: string, replies: readonly Reply[]): Promise<void> {
     const ask = (some: readonly Reply[]): Promise<readonly string[] | undefined> =>
-      this.#nodes.ask(node, 'replies', some);
+      NODE_CALLS.ask(this.#nodes.peers, node, ['replies', some]);
     const absent = await unlessLost(this.#nodes.peers.clock, ask(replies), () => ask([])).catch(
       () => undefined,
     );

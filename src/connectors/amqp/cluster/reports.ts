@@ -5,8 +5,8 @@ import { resourceKey } from '../topology/records.js';
 import type { NodeReports } from '../channel/cluster-ports.js';
 import type { ConnectionContext } from '../connection/context.js';
 import type { ShovelAction } from '../shovels/running.js';
-import type { Report } from './calls.js';
-import type { Nodes } from './nodes.js';
+import { NODE_CALLS, type Report } from './calls.js';
+import type { NodeList } from './node-list.js';
 
 export interface ReportsParts extends Pick<ConnectionContext, 'connections' | 'limits'> {
   readonly shovelStatuses: () => Report['shovels'];
@@ -16,14 +16,14 @@ const EMPTY = JSON.stringify({ occupants: [], shovels: {}, alarms: [] });
 
 /** What nodes tell each other unasked: the connections that count against limits, alarms, and the status of shovels. */
 export class Reports implements NodeReports {
-  readonly #nodes: Nodes;
+  readonly #nodes: NodeList;
   readonly #parts: ReportsParts;
   readonly #received = new Map<string, Report>();
   /** The report that each node has, as JSON. */
   readonly #sent = new Map<string, string>();
   #isDue = false;
 
-  constructor(nodes: Nodes, parts: ReportsParts) {
+  constructor(nodes: NodeList, parts: ReportsParts) {
     this.#nodes = nodes;
     this.#parts = parts;
   }
@@ -54,11 +54,13 @@ export class Reports implements NodeReports {
   }
 
   refresh(): Promise<unknown> {
-    return this.#nodes.askAll('send-report', null, () => true);
+    const audience = this.#nodes.audience(() => true);
+    return NODE_CALLS.askAll(this.#nodes.peers, ['send-report', null], audience);
   }
 
   async afterShovel(action: ShovelAction, key: string): Promise<void> {
-    const { answers } = await this.#nodes.askAll('shovel', [action, key]);
+    const nodes = this.#nodes;
+    const { answers } = await NODE_CALLS.askAll(nodes.peers, ['shovel', [action, key]], nodes.audience());
     for (const [node, report] of answers) this.take(node, report);
   }
 
@@ -81,7 +83,7 @@ export class Reports implements NodeReports {
 
   async sendTo(node: string, report: Report): Promise<void> {
     this.#sent.set(node, JSON.stringify(report));
-    const answer = await this.#nodes.ask(node, 'report', report).catch(() => undefined);
+    const answer = await NODE_CALLS.ask(this.#nodes.peers, node, ['report', report]).catch(() => undefined);
     if (answer === undefined) this.#sent.set(node, '');
   }
 

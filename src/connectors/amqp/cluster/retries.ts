@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import type { Log } from '../../../base/log.js';
 import { BrokerError } from '../../../core/errors.js';
-import type { ConnectorPeers } from '../../kit/cluster-nodes.js';
+import type { PartitionedNode } from '../../kit/cluster-nodes.js';
 import { pause } from '../../kit/delivery/pause.js';
 import { isTransient, replyErrorOf } from '../errors.js';
 import { CLUSTER_LIMITS } from './limits.js';
@@ -15,11 +15,11 @@ export function isInterrupted(caught: unknown): boolean {
 
 /** Repeats what the cluster cannot: work of several steps, such as a change of definitions under its locks. */
 export class Retries {
-  readonly #peers: ConnectorPeers;
+  readonly #peers: PartitionedNode;
   readonly #log: Log;
   readonly #stopping = new AbortController();
 
-  constructor(peers: ConnectorPeers, log: Log) {
+  constructor(peers: PartitionedNode, log: Log) {
     this.#peers = peers;
     this.#log = log;
     setMaxListeners(0, this.#stopping.signal);

@@ -5,19 +5,19 @@ import type { Topology } from '../topology/topology.js';
 import type { SessionServices } from '../channel/host.js';
 import { recount } from '../channel/remote-queue.js';
 import type { RemoteStats } from '../shovels/running.js';
-import type { Counters, NodeStats } from './calls.js';
-import type { Nodes } from './nodes.js';
+import { NODE_CALLS, type Counters, type NodeStats } from './calls.js';
+import type { NodeList } from './node-list.js';
 
 type Parts = Pick<SessionServices, 'broker' | 'topology'>;
 
 /** Gives the management API the clients and the counters of the other nodes. */
 export class ClusterStats implements RemoteStats {
-  readonly #nodes: Nodes;
+  readonly #nodes: NodeList;
   readonly #parts: Parts;
   /** What each node has contributed to this node's counters. */
   readonly #merged = new WeakMap<Counters, Map<string, Counters>>();
 
-  constructor(nodes: Nodes, parts: Parts) {
+  constructor(nodes: NodeList, parts: Parts) {
     this.#nodes = nodes;
     this.#parts = parts;
   }
@@ -31,16 +31,16 @@ export class ClusterStats implements RemoteStats {
   }
 
   async clients(query: URLSearchParams, wants: Wants, suffice?: Suffice): Promise<readonly ListedClient[]> {
-    const { answers } = await this.#nodes.askAll(
-      'figures',
-      { query: query.toString(), wants },
-      suffice && ((some) => suffice(some.flatMap((one) => one.clients))),
+    const { answers } = await NODE_CALLS.askAll(
+      this.#nodes.peers,
+      ['figures', { query: query.toString(), wants }],
+      this.#nodes.audience<NodeStats>(suffice && ((some) => suffice(some.flatMap((one) => one.clients)))),
     );
     const clients = [...answers].flatMap(([node, stats]) => {
       this.#merge(node, stats.counters);
       return stats.clients.map((facts) => ({
         ...facts,
-        close: (reason: string) => this.#nodes.ask(node, 'close', [facts.id, reason]),
+        close: (reason: string) => NODE_CALLS.ask(this.#nodes.peers, node, ['close', [facts.id, reason]]),
       }));
     });
     this.#noteClients(clients);

@@ -24,7 +24,7 @@ async function start() {
   const all = new PartitionedCoordinators({ config: CONFIG, context, placement });
   all.start(() => undefined);
   onTestFinished(() => all.stop());
-  const { groups, transactions, calls } = all;
+  const { groups, transactions } = all;
   const transactionalId = ['t', 'u', 'v', 'w', 'x', 'y'].find((id) =>
     ['g', 'a'].every((key) => placement.partitionOf({ key }) !== placement.partitionOf({ key: id })),
   )!;
@@ -53,7 +53,7 @@ async function start() {
     context.clock.advance(ms);
     await cluster.arrived();
   };
-  return { broker, placement, topic, groups, transactions, calls, producer, commitOf, offset, advance };
+  return { broker, placement, topic, groups, transactions, calls: all, producer, commitOf, offset, advance };
 }
 
 it("does not let a replaced coordinator end the producer's next transaction", async () => {

@@ -1,8 +1,10 @@
+import { setMaxListeners } from 'node:events';
 import { realTime } from '../../../base/clock.js';
 import { deferred, type Deferred } from '../../../base/deferred.js';
 import { within } from '../../../base/within.js';
 import { BrokerError, OUTCOME_UNKNOWN } from '../../../core/errors.js';
 import { notLeader } from '../../../core/ports/leadership.js';
+import type { ServedBy } from '../../../core/ports/services.js';
 import type { RegistryView } from '../../../core/registry/types.js';
 import { repeatIfInterrupted } from '../../kit/forwarding/repeat.js';
 import { USED_KIND } from '../../kit/hosting/protocol-use.js';
@@ -14,8 +16,8 @@ import type { ProgressSources } from '../tracing/group-progress.js';
 import type { FirstFetch } from '../tracing/group-starts.js';
 import type { TransactionOperations } from '../transactions/operations.js';
 import {
-  PartitionCalls,
-  SERVICE,
+  COORDINATORS,
+  type OtherCoordinators,
   type PartitionCall,
   type OperationName,
   type RequestOf,
@@ -30,6 +32,10 @@ import { KEYED_KINDS } from './records.js';
 const NAME = 'kafka';
 /** How long a call waits for its partition to copy the records from the catalog. */
 const OPEN_WAIT_MS = 3_000;
+/** How long a caller waits for a partition that it can do without. */
+const OPTIONAL_ANSWER_MS = 1_000;
+/** How long a list waits for a partition to get a leader. */
+const LIST_WAIT_MS = 3_000;
 
 type Routed<Name extends OperationName, Id> = (
   request: RequestOf<Name> & Id,
@@ -37,12 +43,12 @@ type Routed<Name extends OperationName, Id> = (
 ) => Promise<ResultOf<Name>>;
 
 /** One node's part in a cluster with several partitions: it coordinates for the partitions that it leads, and reaches the others. See docs/adr/0084. */
-export class PartitionedCoordinators {
-  readonly calls: PartitionCalls;
+export class PartitionedCoordinators implements OtherCoordinators {
   readonly groups: GroupOperations;
   readonly transactions: TransactionOperations;
   readonly progress: ProgressSources;
   readonly #parts: Omit<LedPartitionParts, 'observe'>;
+  readonly #service: ServedBy<typeof COORDINATORS>;
   readonly #led = new Map<number, LedPartition>();
   readonly #opening = new Map<number, Deferred<undefined>>();
   readonly #stopping = new Set<Promise<void>>();
@@ -50,17 +56,16 @@ export class PartitionedCoordinators {
 
   constructor(parts: Pick<LedPartitionParts, 'config' | 'context' | 'placement'>) {
     const { placement, context } = parts;
-    const calls = new PartitionCalls(placement, context.clock, (call, signal) => this.#run(call, signal));
     const clusterCounts = new ClusterCounts(
-      () => calls.reachable('counts', undefined),
+      () => this.#reachable('counts', undefined),
       realTime(context.clock),
     );
-    this.#parts = { ...parts, calls, clusterCounts };
-    this.calls = calls;
-    this.groups = routedGroups(calls);
-    this.transactions = routedTransactions(calls);
-    this.progress = routedProgress(calls);
-    this.#stops = [calls.stop];
+    this.#service = COORDINATORS.serve(placement, (call, signal) => this.#run(call, signal));
+    this.#parts = { ...parts, calls: this, clusterCounts };
+    this.groups = routedGroups(this);
+    this.transactions = routedTransactions(this);
+    this.progress = routedProgress(this);
+    this.#stops = [this.#service.stop];
   }
 
   /** From now on, this node coordinates for the partitions that it leads. */
@@ -80,24 +85,85 @@ export class PartitionedCoordinators {
     return [...this.#led.values()].filter(({ store }) => store.isHeld).map(({ registry }) => registry);
   }
 
-  identify(fetch: FirstFetch, signal?: AbortSignal): Promise<(string | undefined)[]> {
-    return identifyGroups(this.calls, fetch, signal);
+  /** See `GroupStarts.identify`. A Fetch waits for this, so it does without the partitions that have no leader. */
+  async identify(fetch: FirstFetch, signal?: AbortSignal): Promise<(string | undefined)[]> {
+    const found = (await this.#reachable('countCandidates', fetch)).filter(({ counts }) =>
+      counts.some(({ own, free }) => own + free > 0),
+    );
+    const totals = fetch.partitions.map((_, i) => ({
+      own: found.reduce((sum, { counts }) => sum + (counts[i]?.own ?? 0), 0),
+      free: found.reduce((sum, { counts }) => sum + (counts[i]?.free ?? 0), 0),
+    }));
+    const answers = await Promise.all(
+      found.map(({ partition }) => this.#at(partition, 'identify', { ...fetch, totals }, signal)),
+    );
+    return fetch.partitions.map((_, i) => answers.find((groups) => groups[i] !== undefined)?.[i]);
   }
 
   async storedGroups(query: ReaderQuery): Promise<GroupStats[]> {
     const { registry } = this.#parts.context.ownBroker;
     // Until Kafka is used, there are no groups, and the other nodes have not loaded the code that would say so.
     if (registry.get(USED_KIND, NAME) === undefined && registry.count(TOPIC_KIND) === 0) return [];
-    if (query.id !== undefined)
-      return (await this.calls.byKey(query.id, 'storedGroups', query)).map(unpackGroup);
-    const all = await this.calls[query.isForCount === true ? 'reachable' : 'all']('storedGroups', query);
+    if (query.id !== undefined) return (await this.byKey(query.id, 'storedGroups', query)).map(unpackGroup);
+    const all = await (query.isForCount === true
+      ? this.#reachable('storedGroups', query)
+      : this.all('storedGroups', query));
     return all.flat().map(unpackGroup);
+  }
+
+  byKey<Name extends OperationName>(
+    key: string,
+    name: Name,
+    request: RequestOf<Name>,
+    signal?: AbortSignal,
+  ): Promise<ResultOf<Name>> {
+    return this.#at(this.#parts.placement.partitionOf({ key }), name, request, signal);
+  }
+
+  /** Rejects unless every partition answers. */
+  all<Name extends OperationName>(name: Name, request: RequestOf<Name>): Promise<ResultOf<Name>[]> {
+    const { placement, context } = this.#parts;
+    const waiting = new AbortController();
+    const timer = realTime(context.clock).after(LIST_WAIT_MS, () => waiting.abort());
+    setMaxListeners(0, waiting.signal);
+    const calls = placement.state
+      .keyedPartitions()
+      .map((one) => this.#at(one, name, request, waiting.signal));
+    return Promise.all(calls).finally(() => timer.cancel());
+  }
+
+  async idOfProducer(producerId: number): Promise<string | undefined> {
+    return (await this.all('idOfProducer', producerId)).find((id) => id !== undefined);
   }
 
   async stop(): Promise<void> {
     for (const stop of this.#stops) stop();
     for (const opening of this.#opening.values()) opening.resolve(undefined);
     await Promise.all(this.#stopping);
+  }
+
+  /** The answers that arrive soon, in any order. Never rejects. */
+  async #reachable<Name extends OperationName>(
+    name: Name,
+    request: RequestOf<Name>,
+  ): Promise<ResultOf<Name>[]> {
+    const { placement, context } = this.#parts;
+    const results: ResultOf<Name>[] = [];
+    const calls = placement.state
+      .keyedPartitions()
+      .map(async (one) => results.push(await this.#at(one, name, request)));
+    await within(realTime(context.clock), OPTIONAL_ANSWER_MS, Promise.allSettled(calls));
+    return [...results];
+  }
+
+  #at<Name extends OperationName>(
+    partition: number,
+    name: Name,
+    request: RequestOf<Name>,
+    signal?: AbortSignal,
+  ): Promise<ResultOf<Name>> {
+    const call: PartitionCall = [partition, name, request];
+    return this.#service.ask({ partition }, call, signal) as Promise<ResultOf<Name>>;
   }
 
   #open(led: LedPartition): () => void {
@@ -117,7 +183,7 @@ export class PartitionedCoordinators {
     if (!Object.hasOwn(operations, name))
       throw new BrokerError(
         'unavailable',
-        `The leader of partition ${partition} does not know ${SERVICE}.${name}`,
+        `The leader of partition ${partition} does not know ${COORDINATORS.name}.${name}`,
       );
     // Many answers and refusals come from memory alone, so nothing else would notice that another leader has taken over meanwhile.
     return operations[name](request as never, signal).finally(() => {
@@ -139,7 +205,7 @@ export class PartitionedCoordinators {
 }
 
 // Sends each operation to the partition of its id, or asks all partitions and joins their answers.
-function routedGroups(calls: PartitionCalls): GroupOperations {
+function routedGroups(calls: PartitionedCoordinators): GroupOperations {
   const byId =
     <Name extends OperationName>(name: Name): Routed<Name, { readonly groupId: string }> =>
     (request, signal) =>
@@ -168,7 +234,7 @@ function routedGroups(calls: PartitionCalls): GroupOperations {
 }
 
 /** Clients may repeat each of these, but kafkajs passes a coordinator's failure on to the application. */
-function routedTransactions(calls: PartitionCalls): TransactionOperations {
+function routedTransactions(calls: PartitionedCoordinators): TransactionOperations {
   const byId =
     <Name extends OperationName>(name: Name): Routed<Name, { readonly transactionalId: string }> =>
     (request, signal) =>
@@ -186,7 +252,7 @@ function routedTransactions(calls: PartitionCalls): TransactionOperations {
   };
 }
 
-function routedProgress(calls: PartitionCalls): ProgressSources {
+function routedProgress(calls: PartitionedCoordinators): ProgressSources {
   return {
     idOfProducer: (producerId) => calls.idOfProducer(producerId),
     async readersOf(request) {
@@ -199,23 +265,4 @@ function routedProgress(calls: PartitionCalls): ProgressSources {
       };
     },
   };
-}
-
-/** See `GroupStarts.identify`. A Fetch waits for this, so it does without the partitions that have no leader. */
-async function identifyGroups(
-  calls: PartitionCalls,
-  fetch: FirstFetch,
-  signal?: AbortSignal,
-): Promise<(string | undefined)[]> {
-  const found = (await calls.reachable('countCandidates', fetch)).filter(({ counts }) =>
-    counts.some(({ own, free }) => own + free > 0),
-  );
-  const totals = fetch.partitions.map((_, i) => ({
-    own: found.reduce((sum, { counts }) => sum + (counts[i]?.own ?? 0), 0),
-    free: found.reduce((sum, { counts }) => sum + (counts[i]?.free ?? 0), 0),
-  }));
-  const answers = await Promise.all(
-    found.map(({ partition }) => calls.at(partition, 'identify', { ...fetch, totals }, signal)),
-  );
-  return fetch.partitions.map((_, i) => answers.find((groups) => groups[i] !== undefined)?.[i]);
 }

@@ -17,7 +17,7 @@ import {
   TRANSACTION_KIND,
   TRANSACTION_LIMITS,
 } from '../transactions/transaction.js';
-import type { PartitionCalls, PartitionOperations } from './calls.js';
+import type { OtherCoordinators, PartitionOperations } from './calls.js';
 import type { ClusterCounts, Counts } from './cluster-counts.js';
 import { packGroups } from './packed-groups.js';
 import { PendingOffsets } from './pending-offsets.js';
@@ -27,7 +27,7 @@ export interface LedPartitionParts {
   readonly config: KafkaConfig;
   readonly context: Pick<ServerContext, 'ownBroker' | 'clock' | 'ids' | 'log' | 'faults'>;
   readonly placement: Placement;
-  readonly calls: PartitionCalls;
+  readonly calls: OtherCoordinators;
   readonly clusterCounts: ClusterCounts;
   /** Connects new coordinators to the traces. */
   readonly observe: (

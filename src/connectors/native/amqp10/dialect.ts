@@ -1,5 +1,5 @@
 import { BrokerError } from '../../../core/errors.js';
-import type { ConnectorPeers } from '../../kit/cluster-nodes.js';
+import type { NodeBus } from '../../../core/ports/node-bus.js';
 import { serveConnection } from '../../../transport/amqp10/connection.js';
 import type {
   Connection,
@@ -33,10 +33,10 @@ const LIMITS = { linksMax: 10_000, unsettledBytesMax: 16 * 1024 * 1024, nameChar
 
 export async function sessionOpener(
   parts: Omit<Server, 'nodes' | 'durables' | 'others'>,
-  peers: ConnectorPeers | undefined,
+  bus: NodeBus | undefined,
 ): Promise<(context: SessionContext) => Session> {
   const own = { nodes: new DynamicNodes(parts.service), durables: new Set<string>() };
-  const others = peers && new (await import('./other-nodes.js')).OtherNodes(peers, own);
+  const others = bus && new (await import('./other-nodes.js')).OtherNodes(bus, own);
   const server: Server = { ...parts, ...own, others };
   const { maxFrameSize, idleTimeoutSeconds } = parts.config;
   // The transport drops a client after twice the interval that it asks for.

@@ -16,7 +16,8 @@ import {
 } from './entity.js';
 import { ENTITY_KIND } from './names.js';
 import { isInUse, lastUsedAt } from '../../../core/queue-state.js';
-import { LeaderCall, TEXT_CODEC } from '../../kit/forwarding/leader-call.js';
+import type { ServedBy } from '../../../core/ports/services.js';
+import { ENTITY_USE } from './services.js';
 
 /** How often idle entities are looked for. */
 export const SWEEP_MS = 10_000;
@@ -45,7 +46,7 @@ export class Usage {
   readonly #context: ServerContext;
   readonly #entities: Entities;
   /** Tells an entity's leader of a use that only another node has seen. Nothing is stored, because a new leader counts as a use. */
-  readonly #report: LeaderCall<string, void>;
+  readonly #report: ServedBy<typeof ENTITY_USE>;
   /** By entity key: when this node last sent or received a report. */
   readonly #reportedAt = new Map<string, number>();
   readonly #touchedAt = new Map<string, number>();
@@ -60,13 +61,9 @@ export class Usage {
   constructor(context: ServerContext, entities: Entities) {
     this.#context = context;
     this.#entities = entities;
-    this.#report = new LeaderCall(context.placement, {
-      name: 'servicebus-use',
-      request: TEXT_CODEC,
-      run: (key) => {
-        const entity = findEntity(context.ownBroker.registry, key);
-        if (entity !== undefined) this.#reportedAt.set(entity.key, context.clock.now());
-      },
+    this.#report = ENTITY_USE.serve(context.placement, (key): undefined => {
+      const entity = findEntity(context.ownBroker.registry, key);
+      if (entity !== undefined) this.#reportedAt.set(entity.key, context.clock.now());
     });
     this.startedAt = context.clock.now();
     this.#unwatch = context.ownBroker.registry.watch(ENTITY_KIND, (key, entry) => {
@@ -90,7 +87,7 @@ export class Usage {
     if (now - this.#sharedAt(entity) < REPORT_EVERY_MS || idleMsOf(entity) === 0) return;
     this.#reportedAt.set(entity.key, now);
     // The next use tries again.
-    this.#report.call({ queue: entity.channel }, entity.key).catch(() => this.#reportedAt.delete(entity.key));
+    this.#report.ask({ queue: entity.channel }, entity.key).catch(() => this.#reportedAt.delete(entity.key));
   }
 
   /** The last use that was stored or reported. 0 = none. */

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { MemoryNodes } from '../../../../test/support/cluster/memory-nodes.js';
 import { channelName } from '../../../core/channel-name.js';
 import { MessageEvents, type MessageEvent } from '../../../core/ports/observer.js';
 import type { Filter } from '../../messages/filter.js';
@@ -48,22 +49,11 @@ function node(settings: Partial<typeof SETTINGS> = {}, id = 'a') {
 
 /** Joins nodes through JSON. A slow node does not answer searches. */
 async function cluster(nodes: readonly Traces[], slow?: Traces): Promise<void> {
-  const services = new Map(nodes.map((one) => [one, new Map<string, (question: unknown) => unknown>()]));
-  const copy = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
-  for (const self of nodes)
-    await self.join({
-      serve(service, answer) {
-        if (self !== slow || service === 'trace') services.get(self)!.set(service, answer);
-      },
-      async askAll(service, question) {
-        const able = nodes.flatMap((other) =>
-          other === self ? [] : (services.get(other)!.get(service) ?? []),
-        );
-        const answers = await Promise.all(able.map(async (answer) => copy(await answer(copy(question)))));
-        const unreachable = nodes.length - 1 - able.length;
-        return { answers, unreachable };
-      },
-    });
+  const network = new MemoryNodes();
+  network.beforeRequest = (id, service) => {
+    if (id === 'slow' && service === 'ops.trace-search') throw new Error('Timed out');
+  };
+  for (const self of nodes) await self.join(network.join(self === slow ? 'slow' : undefined));
 }
 
 describe('a search of the trace', () => {

@@ -2,10 +2,10 @@ import type { Worker } from '../../../kit/delivery/worker-kind.js';
 import type { PauseState } from '../../../kit/delivery/run-as-user.js';
 import { StepLoop } from '../../../kit/delivery/step-loop.js';
 import { Supervisor } from '../../../kit/delivery/supervisor.js';
-import { LeaderCall } from '../../../kit/forwarding/leader-call.js';
+import type { ServedBy } from '../../../../core/ports/services.js';
+import { REPLAY_PROGRESS, type Replay } from '../services.js';
 import { BrokerError } from '../../../../core/errors.js';
 import type { LogEvent } from '../../../../core/log-types.js';
-import type { RegistryEntry } from '../../../../core/registry/types.js';
 import { nameOfKey } from '../../../kit/access/namespaces.js';
 import { findBus } from '../buses.js';
 import { archiveChannel } from '../../event-model/events/names.js';
@@ -19,23 +19,18 @@ import { isTransient } from '../../shared/errors.js';
 /** The progress is stored after each page, so a crash repeats at most this many events. */
 const PAGE = { max: 100, maxBytes: 1024 * 1024 } as const;
 
-type Replay = RegistryEntry<ReplayRecord>;
-
 /** Runs the active replays, each on its archive's leader. A replay selects by event time, so it reads the whole archive. */
 export class ReplayRuns {
   readonly workers: Supervisor<Replay>;
   readonly #services: AwsContext;
   readonly #router: Router;
-  readonly #progress: LeaderCall<Replay, Replay>;
+  readonly #progress: ServedBy<typeof REPLAY_PROGRESS>;
 
   constructor(services: AwsContext, router: Router) {
     const { broker, placement } = services;
     this.#services = services;
     this.#router = router;
-    this.#progress = new LeaderCall(placement, {
-      name: 'aws-replay-progress',
-      run: (replay) => withProgress(services, replay),
-    });
+    this.#progress = REPLAY_PROGRESS.serve(placement, (replay) => withProgress(services, replay));
     this.workers = new Supervisor<Replay>(services, {
       kind: 'EventBridge replay',
       keys: () => broker.registry.list(REPLAY_KIND).map(({ key }) => key),
@@ -56,7 +51,7 @@ export class ReplayRuns {
   async fetchProgress(replay: Replay): Promise<Replay> {
     if (replay.value.state !== 'RUNNING') return replay;
     return this.#progress
-      .call({ log: archiveChannel(replay.value.archive) }, replay)
+      .ask({ log: archiveChannel(replay.value.archive) }, replay)
       .catch(() => withProgress(this.#services, replay));
   }
 

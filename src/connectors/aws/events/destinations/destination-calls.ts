@@ -1,4 +1,5 @@
-import { LeaderCall, TEXT_CODEC } from '../../../kit/forwarding/leader-call.js';
+import type { ServedBy } from '../../../../core/ports/services.js';
+import { DESTINATION_TURN } from '../services.js';
 import { realTime } from '../../../../base/clock.js';
 import { tryParseObject } from '../../../../base/json.js';
 import { nameOfKey } from '../../../kit/access/namespaces.js';
@@ -41,17 +42,13 @@ export class DestinationCalls {
   /** The real time before which a destination gets no request. */
   readonly #nextCallAt = new WeakMap<DestinationRecord, number>();
   /** The leader of a destination's key reserves the times of its requests, so that its rate holds for the whole cluster. */
-  readonly #reservations: LeaderCall<string, number>;
+  readonly #reservations: ServedBy<typeof DESTINATION_TURN>;
 
   constructor(services: AwsContext) {
     const allow = parseAllowList(services.config.webhookAllow);
     if (allow === undefined) throw new TypeError(`${ALLOW_SETTING} is not a valid allow-list`);
     this.#services = services;
-    this.#reservations = new LeaderCall(services.placement, {
-      name: 'aws-destination-turn',
-      request: TEXT_CODEC,
-      run: (key) => this.#reserve(key),
-    });
+    this.#reservations = DESTINATION_TURN.serve(services.placement, (key) => this.#reserve(key));
     // The delivery loops bound the connections. A limit here would make requests wait while their time runs.
     this.#http = new OutgoingHttp({
       clock: services.clock,
@@ -107,7 +104,7 @@ export class DestinationCalls {
   async #throttle(key: string, closing: AbortSignal): Promise<void> {
     const { clock } = this.#services;
     if (clock.jumpEnd !== undefined) return;
-    const waitMs = await this.#reservations.call({ key }, key);
+    const waitMs = await this.#reservations.ask({ key }, key);
     if (waitMs > 0) await pause(realTime(clock), waitMs, closing);
   }
 

@@ -1,4 +1,5 @@
-import { LeaderCall } from '../../../kit/forwarding/leader-call.js';
+import type { ServedBy } from '../../../../core/ports/services.js';
+import { ADMIN_PUBLISH, type AdminBatch } from './services.js';
 import { BrokerError } from '../../../../core/errors.js';
 import { requireNeeds } from '../../../kit/access/declarations.js';
 import type { PublishRequest, PublishResult } from '../../../kit/resources/resources.js';
@@ -13,27 +14,17 @@ import { publishInput } from './publish-input.js';
 import type { Topic } from '../topics/topic-registry.js';
 import type { PublishContext } from './context.js';
 
-/** Publish parameters that are valid and authorized. Travels between nodes as JSON. */
-interface Batch {
-  readonly topic: string;
-  readonly senderId: string;
-  readonly inputs: readonly Input[];
-}
-
 /** Publishes the admin API's messages to SNS topics, through the same checks and fan-out as Publish. */
 export class AdminPublisher {
   readonly #services: PublishContext;
   /** The leader of its ledger decides a FIFO topic's order and detects its duplicates. */
-  readonly #atLeader: LeaderCall<Batch, readonly string[]>;
+  readonly #atLeader: ServedBy<typeof ADMIN_PUBLISH>;
 
   constructor(services: PublishContext) {
     this.#services = services;
-    this.#atLeader = new LeaderCall(services.placement, {
-      name: 'aws-admin-publish',
-      run: async (batch) => {
-        await services.placement.current();
-        return this.#deliver(batch);
-      },
+    this.#atLeader = ADMIN_PUBLISH.serve(services.placement, async (batch) => {
+      await services.placement.current();
+      return this.#deliver(batch);
     });
   }
 
@@ -71,12 +62,12 @@ export class AdminPublisher {
     return invalid === undefined ? { ids } : { ids, error: invalid };
   }
 
-  #route({ fifo }: Topic, batch: Batch): Promise<readonly string[]> {
+  #route({ fifo }: Topic, batch: AdminBatch): Promise<readonly string[]> {
     const target = { queue: ledgerChannel(batch.topic) };
-    return fifo ? this.#atLeader.call(target, batch) : this.#deliver(batch);
+    return fifo ? this.#atLeader.ask(target, batch) : this.#deliver(batch);
   }
 
-  async #deliver({ topic: name, senderId, inputs }: Batch): Promise<readonly string[]> {
+  async #deliver({ topic: name, senderId, inputs }: AdminBatch): Promise<readonly string[]> {
     const topic = this.#topic(name);
     const call = inProcessCall(this.#services, senderId, {});
     const publications: Publication[] = inputs.map((input) => readPublication(call, topic, input));

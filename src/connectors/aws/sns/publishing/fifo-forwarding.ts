@@ -1,4 +1,3 @@
-import { LeaderCall } from '../../../kit/forwarding/leader-call.js';
 // Only the leader of a FIFO topic's ledger can number its messages. Routes and targets that run elsewhere send theirs to it.
 import { BrokerError } from '../../../../core/errors.js';
 import { invalidSnsParameter } from '../../shared/errors.js';
@@ -10,16 +9,12 @@ import type { Topic } from '../topics/topic-registry.js';
 import { deliver, type Published } from './fan-out.js';
 import type { Publication } from './publication.js';
 import type { PublishContext } from './context.js';
-
-interface SentPublication extends Omit<Publication, 'values' | 'attributes'> {
-  readonly attributes: readonly { name: string; dataType: string; value: string | { base64: string } }[];
-}
-
-type FifoPublish = readonly [topic: string, senderId: string, publications: readonly SentPublication[]];
+import type { ServedBy } from '../../../../core/ports/services.js';
+import { FIFO_PUBLISH, type SentPublication } from './services.js';
 
 /** The context of background work that publishes to topics. */
 export interface ForwardingContext extends PublishContext {
-  readonly fifoPublishes: LeaderCall<FifoPublish, readonly Published[]>;
+  readonly fifoPublishes: ServedBy<typeof FIFO_PUBLISH>;
 }
 
 /** `deliver` for the broker's own publishes, on any node. */
@@ -32,7 +27,7 @@ export async function deliverAtLeader(
   const ledger = { queue: ledgerChannel(topic.name) };
   if (!topic.fifo || placement.isHere(ledger)) return deliver(call, topic, publications);
   return fifoPublishes
-    .call(ledger, [topic.name, call.senderId, publications.map(toSent)])
+    .ask(ledger, [topic.name, call.senderId, publications.map(toSent)])
     .catch((caught: unknown) => {
       const { kind, message } = BrokerError.from(caught);
       throw kind === 'invalid-argument' ? invalidSnsParameter(message) : caught;
@@ -40,18 +35,15 @@ export async function deliverAtLeader(
 }
 
 export function serveFifoPublishes(services: PublishContext): ForwardingContext['fifoPublishes'] {
-  return new LeaderCall<FifoPublish, readonly Published[]>(services.placement, {
-    name: 'aws-fifo-publish',
-    async run([name, senderId, sent]) {
-      const topic = services.topics.find(name);
-      if (topic === undefined) throw new BrokerError('not-found', `SNS topic '${name}' does not exist.`);
-      const call = inProcessCall(servicesOfKey(services, name), senderId, {});
-      try {
-        return await deliver(call, topic, sent.map(fromSent));
-      } catch (caught) {
-        throw brokerErrorOf(caught);
-      }
-    },
+  return FIFO_PUBLISH.serve(services.placement, async ([name, senderId, sent]) => {
+    const topic = services.topics.find(name);
+    if (topic === undefined) throw new BrokerError('not-found', `SNS topic '${name}' does not exist.`);
+    const call = inProcessCall(servicesOfKey(services, name), senderId, {});
+    try {
+      return await deliver(call, topic, sent.map(fromSent));
+    } catch (caught) {
+      throw brokerErrorOf(caught);
+    }
   });
 }
 

@@ -24,7 +24,7 @@ async function stateOf(id: string, call: Call): Promise<State> {
   try {
     requireRight(call, 'transaction', id);
     requireTransactionalId(id);
-    transaction = await (shared.partitioned?.calls.byKey(id, 'findTransaction', id) ??
+    transaction = await (shared.partitioned?.byKey(id, 'findTransaction', id) ??
       findTransaction(client.broker.registry, id));
   } catch (caught) {
     return { errorCode: failureOf(caught, call, TRANSACTION_CODES).errorCode };

@@ -19,7 +19,7 @@ export const listTransactions: Handler<'ListTransactions'> = {
       (producerIds.size === 0 || producerIds.has(producerId)) &&
       (durationFilter < 0 || now - startedAt > durationFilter);
     try {
-      const all = (await shared.partitioned?.calls.all('listTransactions', undefined))
+      const all = (await shared.partitioned?.all('listTransactions', undefined))
         ?.flat()
         .sort((a, b) => (a.id < b.id ? -1 : 1));
       const isOwn = shared.brokers.listFilterOf(connection);

@@ -50,7 +50,7 @@ export async function appendInTransaction(
   if (!('offset' in result)) return result;
   const name = { transactionalId, producerId, serial: before.serial };
   if (
-    await (call.shared.partitioned?.calls.byKey(transactionalId, 'isOngoing', name) ??
+    await (call.shared.partitioned?.byKey(transactionalId, 'isOngoing', name) ??
       isOngoing(broker.registry, name))
   )
     return result;
@@ -80,7 +80,7 @@ function lookUp(id: string, call: Call): Transaction | undefined | Promise<Trans
   if (partitioned === undefined) return findTransaction(client.broker.registry, id);
   let found = lookUps.get(call);
   if (found === undefined) {
-    found = partitioned.calls.byKey(id, 'findTransaction', id);
+    found = partitioned.byKey(id, 'findTransaction', id);
     lookUps.set(call, found);
     connection.produceGate.holdFor(found);
   }

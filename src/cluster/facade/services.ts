@@ -1,0 +1,17 @@
+import type { ChannelName } from '../../core/channel-name.js';
+import { FLAG, json } from '../../core/ports/service-codecs.js';
+import { declareService, type Call } from '../../core/ports/services.js';
+
+export interface OutboxSearch {
+  readonly partition: number;
+  readonly channels: readonly ChannelName[];
+}
+
+/** Finishes a partition's writes, and says whether its outboxes have a message for one of the channels. */
+export const OUTBOX_SEARCH = declareService<Call<OutboxSearch, boolean>>({
+  name: 'outbox.search',
+  since: '0.7.0',
+  target: 'leader',
+  request: json(),
+  answer: FLAG,
+});

@@ -1,0 +1,24 @@
+import { json, TEXT } from '../../../core/ports/service-codecs.js';
+import { declareService, type Call } from '../../../core/ports/services.js';
+import type { RegistryEntry } from '../../../core/registry/types.js';
+import type { ReplayRecord } from '../event-model/events/records.js';
+
+export type Replay = RegistryEntry<ReplayRecord>;
+
+/** Adds to a replay the progress that its archive's leader has. */
+export const REPLAY_PROGRESS = declareService<Call<Replay, Replay>>({
+  name: 'aws-replay-progress',
+  since: '0.7.0',
+  target: 'leader',
+  request: json(),
+  answer: json(),
+});
+
+/** Reserves the next request to the API destination with this key. The answer is the wait in ms. */
+export const DESTINATION_TURN = declareService<Call<string, number>>({
+  name: 'aws-destination-turn',
+  since: '0.7.0',
+  target: 'leader',
+  request: TEXT,
+  answer: json(),
+});

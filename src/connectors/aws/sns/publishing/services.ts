@@ -1,0 +1,37 @@
+// The leader of a FIFO topic's ledger decides the topic's order and detects its duplicates, so other nodes send it their publishes.
+import { json } from '../../../../core/ports/service-codecs.js';
+import { declareService, type Call } from '../../../../core/ports/services.js';
+import type { Input } from '../../shared/calls/input.js';
+import type { Published } from './fan-out.js';
+import type { Publication } from './publication.js';
+
+/** Publish parameters that are valid and authorized. */
+export interface AdminBatch {
+  readonly topic: string;
+  readonly senderId: string;
+  readonly inputs: readonly Input[];
+}
+
+export interface SentPublication extends Omit<Publication, 'values' | 'attributes'> {
+  readonly attributes: readonly { name: string; dataType: string; value: string | { base64: string } }[];
+}
+
+type FifoPublish = readonly [topic: string, senderId: string, publications: readonly SentPublication[]];
+
+/** Publishes the admin API's messages. The answer has their ids. */
+export const ADMIN_PUBLISH = declareService<Call<AdminBatch, readonly string[]>>({
+  name: 'aws-admin-publish',
+  since: '0.7.0',
+  target: 'leader',
+  request: json(),
+  answer: json(),
+});
+
+/** Publishes the messages of routes and targets. */
+export const FIFO_PUBLISH = declareService<Call<FifoPublish, readonly Published[]>>({
+  name: 'aws-fifo-publish',
+  since: '0.7.0',
+  target: 'leader',
+  request: json(),
+  answer: json(),
+});

@@ -1,0 +1,11 @@
+import { NOTHING, TEXT } from '../../../core/ports/service-codecs.js';
+import { declareService, type Call } from '../../../core/ports/services.js';
+
+/** Tells the leader of the entity with this key of a use that only another node has seen. */
+export const ENTITY_USE = declareService<Call<string, undefined>>({
+  name: 'servicebus-use',
+  since: '0.7.0',
+  target: 'leader',
+  request: TEXT,
+  answer: NOTHING,
+});

@@ -1,0 +1,36 @@
+import { keepingNumbers, stringifyExactJson } from '../../base/exact-json.js';
+import { json, TEXT, type Codec } from '../../core/ports/service-codecs.js';
+import { declareService, type Call } from '../../core/ports/services.js';
+import type { PublishCall } from '../messages/publish.js';
+import type { Caller, ResourceRequest } from './types.js';
+
+/** A step of `polymq migrate`. The route has checked that the caller is an administrator. */
+interface MigrationCall {
+  readonly do: 'migrate';
+  readonly product: string;
+  readonly step: string;
+  readonly body: unknown;
+}
+
+export type AdminRequest = ResourceRequest | PublishCall | MigrationCall;
+
+type CallerRequest = readonly [Caller, AdminRequest];
+
+/** The numbers in a definition keep every digit. */
+const EXACT_JSON: Codec<CallerRequest> = {
+  encode: (call) => TEXT.encode(stringifyExactJson(call)),
+  decode(bytes) {
+    const text = TEXT.decode(bytes);
+    const call = JSON.parse(text) as CallerRequest;
+    return call[1].do === 'publish' || call[1].do === 'migrate' ? call : keepingNumbers(call, text);
+  },
+};
+
+/** Runs an admin request about resources on the controller's leader. */
+export const RESOURCES = declareService<Call<CallerRequest>>({
+  name: 'admin.resources',
+  since: '0.7.0',
+  target: 'leader',
+  request: EXACT_JSON,
+  answer: json(),
+});
