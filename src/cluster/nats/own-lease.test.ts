@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { Rig, times, type Member } from '../../../test/support/cluster/coordinator-rig.js';
 import { SimulatedBucketClient } from '../../../test/support/simulated/bucket.js';
 import type { AcquiredLeadership } from '../contract.js';
-import { leadershipKey } from './bucket.js';
+import { leadershipKey, memberKey, writeAt } from './bucket.js';
 
 describe('a node lease', () => {
   it('takes one write for each heartbeat, however many leaderships depend on it', async () => {
@@ -17,6 +17,15 @@ describe('a node lease', () => {
     await rig.pass(times.beatMs * 10);
     expect(writes).toBeLessThanOrEqual(10);
     expect(leaderships.map((leadership) => leadership?.held)).toEqual(Array(8).fill(true));
+  });
+
+  it('begins although an earlier attempt to join has stored a heartbeat', async () => {
+    const rig = new Rig();
+    const { client } = await rig.member('other');
+    await rig.finish(
+      writeAt(client.access.kv, { key: memberKey('one'), revision: 0 }, { term: 1, about: {} }),
+    );
+    expect((await rig.member('one')).coordinator.hasLease).toBe(true);
   });
 
   it('survives an election in NATS: it is in doubt meanwhile, no other node takes over, and it is valid again right after', async () => {

@@ -147,7 +147,14 @@ export class OwnLease {
 
   /** Rejects if the first heartbeat cannot be written. */
   async start(): Promise<void> {
-    await this.#renew();
+    try {
+      await this.#renew();
+    } catch (error) {
+      if (!isConflict(error)) throw error;
+      // An earlier attempt to join has stored its heartbeat, and has not got the reply.
+      this.#revision = (await this.#parts.kv.get(memberKey(this.#parts.id)))?.revision ?? 0;
+      await this.#renew();
+    }
     this.#arm(this.#parts.times.beatMs);
   }
 
