@@ -10,6 +10,7 @@ import { batchOf, createBatchLog } from '../../../test/support/core/batches.js';
 import { createWindow, lease, RULES, sharingFormat } from '../../../test/support/core/windows.js';
 import { runClockFast } from '../../../test/support/harness/turns.js';
 import { ManualClock } from '../../base/clock.js';
+import { deferred } from '../../base/deferred.js';
 import { channelName, type ChannelName } from '../../core/channel-name.js';
 import { BrokerError } from '../../core/errors.js';
 import type { OwnBroker } from '../../core/own-broker.js';
@@ -248,6 +249,23 @@ describe('a lease that is due', () => {
     expect(readyAt(leader)).toBe(0);
     answer();
     await expect.poll(() => readyAt(leader), PATIENTLY).toBe(1);
+  });
+
+  it("waits until a share group's records have been sent or taken back", async () => {
+    const { gateway, leader, pass } = await start();
+    const log = channelName('unsent');
+    const held = await hold(gateway, log, 'window');
+    const isLeased = async (): Promise<boolean> => {
+      const { runs = [] } = (await leader.broker.batches.describeWindow({ ...held.window, withRuns: true }))!;
+      return runs.some(({ state }) => state === 'leased');
+    };
+    const unsent = deferred<void>();
+    gateway.node.placement.leaseCalls.deferExpiry(log, unsent.promise);
+    await pass(RULES.leaseMs);
+    await pass(RULES.leaseMs);
+    expect(await isLeased()).toBe(true);
+    unsent.resolve();
+    await expect.poll(isLeased, PATIENTLY).toBe(false);
   });
 
   it('ends when a node whose call never arrives has been given up', async () => {

@@ -59,6 +59,10 @@ export class ArrivedCalls implements LeaseCalls {
     return answer;
   }
 
+  deferExpiry(log: ChannelName, work: Promise<unknown>): void {
+    void this.runIn({ kind: 'log', of: [{ channel: log }] }, {}, () => work);
+  }
+
   answered(queue: ChannelName): Promise<void> | undefined {
     return this.answeredIn(this.#partitionOf('queue', queue));
   }

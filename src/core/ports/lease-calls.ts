@@ -11,6 +11,8 @@ export interface LeaseCalls {
   arrival(): Arrival;
   /** Runs a client's call on a queue's leases. `call` must pass the arrival on to the broker. */
   run<T>(queue: ChannelName, call: (arrival: Arrival) => Promise<T>, arrival?: Arrival): Promise<T>;
+  /** Keeps a log's leader from ending leases until `work` has settled. */
+  deferExpiry(log: ChannelName, work: Promise<unknown>): void;
   /** Resolves when the calls on a queue's partition that have arrived so far are answered. Undefined if there is none. Never rejects. */
   answered(queue: ChannelName): Promise<void> | undefined;
   /** Whether this node has just been paused, so that requests may have arrived which it has yet to read. */
@@ -23,6 +25,7 @@ const NOW: Arrival = {};
 export const IMMEDIATE_CALLS: LeaseCalls = {
   arrival: () => NOW,
   run: (_queue, call) => call(NOW),
+  deferExpiry: () => undefined,
   answered: () => undefined,
   isCatchingUp: false,
 };

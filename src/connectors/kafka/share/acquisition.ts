@@ -1,4 +1,5 @@
 import { afterJump, realTime } from '../../../base/clock.js';
+import { deferred, type Deferred } from '../../../base/deferred.js';
 import { holderOf } from '../../../base/memory/holder.js';
 import { mapInSteps } from '../../../base/slices.js';
 import type { BatchPage, StoredBatch } from '../../../core/batch-types.js';
@@ -35,8 +36,11 @@ interface Source {
   readonly place: SessionPartition;
   readonly topic: string;
   readonly log: ChannelName;
-  /** It has acquired records, or has asked for some without getting an answer. */
-  mayHold: boolean;
+  /**
+   * Set if it has acquired records, or has asked for some without getting an answer. It resolves when they have been sent or taken back.
+   * Their locks must not expire before that, because an expiry counts as a delivery.
+   */
+  unsent: Deferred<void> | undefined;
   ranges: readonly DeliveredRange[];
   records: Uint8Array[];
   /** The first acquired offset and the batches, for injected faults. */
@@ -111,13 +115,14 @@ export class Acquisition {
       for (const source of acquired) this.#takeBack(source);
       return false;
     }
+    for (const { unsent } of acquired) unsent?.resolve();
     this.#session.position = holderOf(connection.socket).output.next();
     const limit = Number(groupSetting(shared.groupSettings, groupId, 'share.delivery.count.limit'));
     const withLast = acquired.flatMap(({ log, ranges }) =>
       ranges.some((one) => one.deliveries >= limit) ? log : [],
     );
     if (realTime(clock).now() > this.#lateAt) fetches.answeredLate(this.#fetch, withLast);
-    else shared.shares.sessions.release(this.#session, withLast, { fetch: this.#fetch, end: 'arrived' });
+    else void shared.shares.sessions.release(this.#session, withLast, { fetch: this.#fetch, end: 'arrived' });
     return true;
   }
 
@@ -147,7 +152,7 @@ export class Acquisition {
         place,
         topic: topic.name,
         log,
-        mayHold: false,
+        unsent: undefined,
         ranges: [],
         records: [],
         from: 0,
@@ -178,9 +183,11 @@ export class Acquisition {
 
   #takeBack(source: Source): void {
     const { sessions } = this.#call.shared.shares;
-    if (source.mayHold)
-      sessions.release(this.#session, [source.log], { fetch: this.#fetch, end: { cause: 'unsent' } });
-    source.mayHold = false;
+    if (source.unsent !== undefined)
+      void sessions
+        .release(this.#session, [source.log], { fetch: this.#fetch, end: { cause: 'unsent' } })
+        .then(source.unsent.resolve);
+    source.unsent = undefined;
     source.ranges = [];
     source.records = [];
     source.pages = [];
@@ -271,7 +278,8 @@ export class Acquisition {
     // A topic that was created again during the wait has the same log name.
     requireTopicById(this.#call, source.place.topicId);
     const locksEndAt = afterJump(connection.context.clock) + lockDurationMs(this.#session, this.#call);
-    source.mayHold = true;
+    const unsent = (source.unsent ??= deferred());
+    shared.shares.leaseCalls.deferExpiry(source.log, unsent.promise);
     const leased = await client.broker.batches.lease({
       channel: source.log,
       window: this.#session.groupId,
@@ -286,8 +294,11 @@ export class Acquisition {
       atLeastOne: this.#records === 0,
     });
     if (leased === undefined) source.place.log = undefined;
-    source.mayHold = leased?.ranges[0] !== undefined;
-    if (leased?.ranges[0] === undefined) return;
+    if (leased?.ranges[0] === undefined) {
+      unsent.resolve();
+      source.unsent = undefined;
+      return;
+    }
     this.#locksEndAt = Math.min(this.#locksEndAt, locksEndAt);
     source.ranges = leased.ranges;
     source.from = leased.ranges[0].first;

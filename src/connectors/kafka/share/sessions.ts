@@ -91,7 +91,7 @@ export class ShareSessions {
       );
     session.epoch = (session.epoch % EPOCH_MAX) + 1;
     for (const [fetch, logs] of session.fetches.takeLate())
-      this.release(session, logs, { fetch, end: 'arrived' });
+      void this.release(session, logs, { fetch, end: 'arrived' });
     return session;
   }
 
@@ -152,9 +152,13 @@ export class ShareSessions {
     await this.#settle(session, logs, release);
   }
 
-  /** Ends or confirms the leases of one fetch. It leaves alone what the member has acquired since, also of the same records. */
-  release(name: SessionName, logs: readonly ChannelName[], fetch: WindowRelease['fetches'][number]): void {
-    if (logs.length > 0) void this.#settle(name, logs, { fetches: [fetch], rest: undefined });
+  /** Ends or confirms the leases of one fetch. It leaves alone what the member has acquired since, also of the same records. Never rejects. */
+  async release(
+    name: SessionName,
+    logs: readonly ChannelName[],
+    fetch: WindowRelease['fetches'][number],
+  ): Promise<void> {
+    if (logs.length > 0) await this.#settle(name, logs, { fetches: [fetch], rest: undefined });
   }
 
   /** Never rejects: a lock that cannot be released expires. */

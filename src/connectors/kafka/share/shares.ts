@@ -1,4 +1,5 @@
 import { BrokerError } from '../../../core/errors.js';
+import type { LeaseCalls } from '../../../core/ports/lease-calls.js';
 import { LOG_WINDOWS, STORE_FEATURE_KIND, useStoreFeature } from '../../../core/ports/store-features.js';
 import type { WindowDescription, WindowName } from '../../../core/window-types.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
@@ -13,6 +14,7 @@ export class Shares {
   readonly sessions: ShareSessions;
   /** See `WindowLease.node`. */
   readonly node: string | undefined;
+  readonly leaseCalls: LeaseCalls;
   readonly #context: ServerContext;
   readonly #groups: GroupOperations;
   #raisingFormat: Promise<unknown> | undefined;
@@ -21,6 +23,7 @@ export class Shares {
   constructor(context: ServerContext, groups: GroupOperations) {
     this.sessions = new ShareSessions(context.ownBroker, context.placement.node);
     this.node = context.placement.node;
+    this.leaseCalls = context.placement.leaseCalls;
     this.#context = context;
     this.#groups = groups;
   }
