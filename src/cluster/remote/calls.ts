@@ -23,6 +23,10 @@ import {
   type FlaggedWindowRequest,
 } from '../../core/released-lease-ends.js';
 import type { WindowSettleRequest } from '../../core/window-types.js';
+import { PURGE_SCOPE } from './fields/browse-requests.js';
+import { LOG_READ_REQUEST } from './fields/log-requests.js';
+import { PARKED_REQUEST } from './fields/queue-requests.js';
+import { sentFields } from './fields/table.js';
 
 /** The payload of `Ask.groupLocks`. */
 export type LockCall =
@@ -55,15 +59,15 @@ export const CALLS = {
   }),
   purge: row({
     kind: Ask.purge,
-    toPlain: (channel: ChannelName, { ready, delayed, retries, inFlight, client }: PurgeScope) =>
-      [channel, { ready, delayed, retries, inFlight, client }] as const,
+    toPlain: (channel: ChannelName, scope: PurgeScope) => [channel, sentFields(PURGE_SCOPE, scope)] as const,
     run: ({ partition }, request) => partition.purge(...request),
   }),
   readLog: row({
     kind: Ask.readLog,
-    toPlain({ channel, fromSequence, max, maxBytes, consumer, connection }: LogReadRequest) {
-      return { channel, fromSequence, max, maxBytes: bounded(maxBytes), consumer, connection };
-    },
+    toPlain: (request: LogReadRequest) => ({
+      ...sentFields(LOG_READ_REQUEST, request),
+      maxBytes: bounded(request.maxBytes),
+    }),
     run: ({ partition }, request) => partition.readLog(request),
     write: writeEvents,
     read: readEvents,
@@ -137,10 +141,9 @@ export const CALLS = {
   receiveParked: row({
     kind: Ask.receiveParked,
     toPlain(request: ParkedRequest): ParkedRequest {
-      const { channel, sequences, consumer, connection, isIntermediary } = request;
       const dispatchMode = { kind: 'lease', leaseMs: leaseMsOf(request.dispatchMode) } as const;
       const lock = request.lock && plainLock(request.lock);
-      return { channel, sequences, dispatchMode, lock, consumer, connection, isIntermediary };
+      return { ...sentFields(PARKED_REQUEST, request), dispatchMode, lock };
     },
     run: ({ partition }, request) => partition.receiveParked(request),
     write: (w, deliveries, _names, leader) => leader.writeReceived(w, deliveries),

@@ -1,5 +1,7 @@
 import type { ByteReader, ByteWriter } from '../../base/bytes.js';
 import type { Commit, CommittedSettlement } from '../../core/commit-types.js';
+import { COMMITTED_SETTLEMENT, LEASE_TOKEN } from './fields/queue-requests.js';
+import { sentFields } from './fields/table.js';
 import { readMessages, writeMessages } from './outgoing-codec.js';
 import { readProvenance, writeProvenance } from './provenance-codec.js';
 import { plainLock } from './request-codec.js';
@@ -8,18 +10,30 @@ import { commitWithCauses, flagsOf } from '../../core/released-lease-ends.js';
 
 /** A commit without its messages, which follow it: first the replacements, and then the sends. */
 interface PlainCommit extends Pick<Commit, 'cancellations' | 'states'> {
-  readonly settlements: readonly (CommittedSettlement & { readonly isReplaced: boolean })[];
+  readonly settlements: readonly PlainSettlement[];
+}
+
+/** `uncounted` is the flag that 0.7.0 reads in place of a cause. */
+type PlainSettlement = CommittedSettlement & {
+  readonly uncounted: boolean | undefined;
+  readonly isReplaced: boolean;
+};
+
+function plainSettlement(settlement: CommittedSettlement): PlainSettlement {
+  const { replacement, ...fields } = sentFields(COMMITTED_SETTLEMENT, settlement);
+  return {
+    ...fields,
+    token: sentFields(LEASE_TOKEN, settlement.token),
+    uncounted: undefined,
+    ...(settlement.outcome === 'nack' && flagsOf(settlement)),
+    isReplaced: replacement !== undefined,
+  };
 }
 
 export function writeCommit(w: ByteWriter, names: NamesOut, commit: Commit): void {
   const { settlements = [], sends = [] } = commit;
   const plain: PlainCommit = {
-    settlements: settlements.map(({ token: { channel, sequence, attempt }, replacement, ...rest }) => ({
-      ...rest,
-      ...(rest.outcome === 'nack' && flagsOf(rest)),
-      token: { channel, sequence, attempt },
-      isReplaced: replacement !== undefined,
-    })),
+    settlements: settlements.map(plainSettlement),
     cancellations: commit.cancellations?.map(({ channel, sequence }) => ({ channel, sequence })),
     states: commit.states?.map(({ lock, bytes }) => ({ lock: plainLock(lock), bytes })),
   };

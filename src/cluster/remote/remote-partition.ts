@@ -36,6 +36,8 @@ import { CALLS, type LockCall } from './calls.js';
 import { ask, untilAborted, type RemoteCall } from './remote-call.js';
 import { routedBatches } from '../partitions/routed-batches.js';
 import type { Arrival, Numbered } from '../../core/call-types.js';
+import { ACQUIRE_REQUEST, GROUP_LIST_REQUEST } from './fields/queue-requests.js';
+import { sentFields } from './fields/table.js';
 
 /**
  * Returns a proxy for a partition that `member` leads. It works until that leadership or the link ends. Rejects with
@@ -193,15 +195,20 @@ function remoteLocks(attachment: Attachment): GroupLocks {
     ...attachment.arrivalOf(lock),
   });
   return {
-    acquire({ signal, channel, group, lockMs, waitMs, consumer, connection }) {
+    acquire(request) {
       const start = (): Promise<AcquiredLock | undefined> =>
-        call(['acquire', { channel, group, lockMs, waitMs, consumer, connection }]);
+        call(['acquire', sentFields(ACQUIRE_REQUEST, request)]);
       // If the release fails, the attachment has ended, and the lock with it.
-      return untilAborted(attachment, signal, start, (lock) => lock && call(['release', plainLock(lock)]));
+      return untilAborted(
+        attachment,
+        request.signal,
+        start,
+        (lock) => lock && call(['release', plainLock(lock)]),
+      );
     },
     renew: (lock, lockMs) => call(['renew', dated(lock), lockMs]),
     release: (lock) => call(['release', dated(lock)]),
     stateOf: (lock) => call(['stateOf', dated(lock)]),
-    list: ({ channel, stateSetAfter, skip, max }) => call(['list', { channel, stateSetAfter, skip, max }]),
+    list: (request) => call(['list', sentFields(GROUP_LIST_REQUEST, request)]),
   };
 }

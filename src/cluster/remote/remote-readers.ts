@@ -9,6 +9,9 @@ import { Ask } from './protocol.js';
 import { leaseMsOf, writeReceive } from './request-codec.js';
 import type { RemoteConsumeRequest } from './served-consumer.js';
 import { writeNumber, writeValue } from './values.js';
+import { SUBSCRIBE_REQUEST } from './fields/log-requests.js';
+import { CONSUME_REQUEST } from './fields/queue-requests.js';
+import { sentFields } from './fields/table.js';
 
 export function receive(attachment: Attachment, request: ReceiveRequest): Promise<readonly Delivery[]> {
   const { signal, dispatchMode } = request;
@@ -56,24 +59,15 @@ export class RemoteConsumer implements Consumer, ConsumerListener {
     this.#id = attachment.nextId();
     this.#isActive = beginsActive(request);
     const remoteRequest: RemoteConsumeRequest = {
-      channel: request.channel,
+      ...sentFields(CONSUME_REQUEST, request),
       leaseMs: leaseMsOf(request.dispatchMode),
-      credit: request.credit,
       creditBytes: request.creditBytes ?? Infinity,
       priority: request.priority ?? 0,
       exclusive: request.exclusive === true,
       single: request.single === true,
-      takesOver: request.takesOver,
-      rejoinsLast: request.rejoinsLast,
       perSubChannelMax: request.perSubChannelMax ?? Infinity,
-      consumer: request.consumer,
-      connection: request.connection,
       profile: { prefetch: request.profile?.prefetch ?? request.credit },
-      isIntermediary: request.isIntermediary,
-      selectorSource: request.selectorSource,
-      isAckedOnArrival: request.dispatchMode.kind === 'auto' || undefined,
-      place: request.place,
-      keepsEntries: request.early,
+      ...(request.dispatchMode.kind === 'auto' && { isAckedOnArrival: true }),
     };
     attachment.tell(Ask.consume, this.#id, (w) => writeValue(w, remoteRequest));
     attachment.consumers.set(this.#id, this);
@@ -127,10 +121,7 @@ export class RemoteSubscription implements LogSubscription {
   constructor(attachment: Attachment, request: SubscribeRequest) {
     this.#attachment = attachment;
     this.#id = attachment.nextId();
-    const { channel, start, durable, createMissing, consumer, connection } = request;
-    attachment.tell(Ask.subscribe, this.#id, (w) =>
-      writeValue(w, { channel, start, durable, createMissing, consumer, connection }),
-    );
+    attachment.tell(Ask.subscribe, this.#id, (w) => writeValue(w, sentFields(SUBSCRIBE_REQUEST, request)));
   }
 
   async next(max: number): Promise<readonly LogEvent[]> {

@@ -17,6 +17,8 @@ import { readNumber, readOptionalNumber, readValue, writeNumber, writeValue } fr
 import type { ConsumerConnection } from '../../core/ports/observer.js';
 import type { CallNumber } from '../../core/call-types.js';
 import { withCause, withFlags, type FlaggedSettleRequest } from '../../core/released-lease-ends.js';
+import { GROUP_LOCK } from './fields/queue-requests.js';
+import { sentFields } from './fields/table.js';
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
@@ -109,8 +111,8 @@ export function leaseMsOf(dispatchMode: DispatchMode): number {
 }
 
 /** Leaves out whatever else the caller's object has. */
-export function plainLock({ queue, group, id }: GroupLock): GroupLock {
-  return { queue, group, id };
+export function plainLock(lock: GroupLock): GroupLock {
+  return sentFields(GROUP_LOCK, lock);
 }
 
 export function writeReceive(w: ByteWriter, names: NamesOut, request: ReceiveRequest): void {
@@ -123,7 +125,7 @@ export function writeReceive(w: ByteWriter, names: NamesOut, request: ReceiveReq
   writeNumber(w, request.perSubChannelMax);
   writeNumber(w, request.inFlightMax);
   const { consumer, isIntermediary, connection, lock, isMove } = request;
-  if ((consumer ?? isIntermediary ?? connection ?? lock) !== undefined)
+  if ((consumer ?? isIntermediary ?? connection ?? lock ?? isMove) !== undefined)
     writeValue(w, [consumer, isIntermediary, connection, lock && plainLock(lock), isMove]);
 }
 

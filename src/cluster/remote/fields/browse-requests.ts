@@ -1,0 +1,63 @@
+// The requests with which operators read and remove messages.
+import type { BrowseRequest, Replacement, TakeOrder, TakeRequest } from '../../../core/browse-types.js';
+import type { PeekOptions, PurgeScope } from '../../../core/queue-types.js';
+import type { InspectRequest } from '../../../core/waiting-types.js';
+import { SENT, sentSince, type FieldTable } from './table.js';
+
+export const PEEK_OPTIONS = {
+  state: SENT,
+  maxBytes: SENT,
+} satisfies FieldTable<PeekOptions>;
+
+export const PURGE_SCOPE = {
+  ready: SENT,
+  delayed: SENT,
+  retries: SENT,
+  inFlight: SENT,
+  client: SENT,
+} satisfies FieldTable<PurgeScope>;
+
+export const BROWSE_REQUEST = {
+  channel: SENT,
+  select: SENT,
+  max: SENT,
+  maxBytes: SENT,
+} satisfies FieldTable<BrowseRequest>;
+
+export const INSPECT_REQUEST = {
+  channel: SENT,
+  ids: SENT,
+  sharedIds: SENT,
+  ready: SENT,
+  withReceivers: SENT,
+  withGroups: SENT,
+} satisfies FieldTable<InspectRequest>;
+
+export const TAKE_REQUEST = {
+  channel: SENT,
+  orders: SENT,
+  reason: SENT,
+  client: SENT,
+} satisfies FieldTable<TakeRequest>;
+
+export const TAKE_ORDER = {
+  sequence: SENT,
+  enqueuedAt: SENT,
+  to: SENT,
+  replacement: SENT,
+  priority: SENT,
+  limit: SENT,
+  isPriorityGiven: sentSince('0.8.0', 'It takes a priority of 0 for none'),
+} satisfies FieldTable<TakeOrder>;
+
+export const REPLACEMENT = {
+  body: SENT,
+  id: SENT,
+  clientId: SENT,
+  note: SENT,
+  metadata: SENT,
+  tags: SENT,
+  origin: SENT,
+  policy: SENT,
+  priority: SENT,
+} satisfies FieldTable<Replacement>;

@@ -1,0 +1,232 @@
+// The requests about queues' messages. A table that `sentFields` reads decides the order of the bytes, so add a new field at its end.
+import type { Arrival } from '../../../core/call-types.js';
+import type { Commit, CommittedSettlement, ParkedRequest } from '../../../core/commit-types.js';
+import type { AcquireRequest, GroupListRequest, GroupLock } from '../../../core/lock-types.js';
+import type { MessagePolicy, OutgoingMessage } from '../../../core/message.js';
+import type {
+  Ack,
+  ConsumerProfile,
+  LeaseToken,
+  ReceiveRequest,
+  SendOptions,
+  Settlement,
+  SettleRequest,
+  Transfer,
+} from '../../../core/queue-types.js';
+import type { NodeFeature } from '../../features.js';
+import type { Claim, PlacedConsumeRequest } from '../../partitions/partition.js';
+import { local, SENT, sentAs, sentSince, sentWith, type FieldTable } from './table.js';
+
+const ARRIVED_AT = sentWith('arrived-calls' satisfies NodeFeature, '0.8.0');
+
+const LEASE_END = {
+  cause: sentSince('0.8.0', 'It reads the flags `uncounted` and `wasInterrupted`, which are sent too'),
+  counting: sentSince('0.8.0', 'As for `cause`'),
+};
+
+export const OUTGOING_MESSAGE = {
+  channel: SENT,
+  body: SENT,
+  id: SENT,
+  clientId: SENT,
+  note: SENT,
+  metadata: SENT,
+  tags: SENT,
+  policy: SENT,
+  origin: SENT,
+  priority: SENT,
+  transient: SENT,
+  dedupId: SENT,
+  copyOf: SENT,
+  provenance: SENT,
+  past: local("A migration runs on the controller's leader, and a queue in another partition ignores it"),
+} satisfies FieldTable<OutgoingMessage>;
+
+export const MESSAGE_POLICY = {
+  delayMs: SENT,
+  dueAt: SENT,
+  expirationMs: SENT,
+  maxReceiveCount: SENT,
+  maxReceiveQueue: SENT,
+} satisfies FieldTable<MessagePolicy>;
+
+export const SEND_OPTIONS = {
+  createMissing: SENT,
+  allOrNothing: SENT,
+  acks: SENT,
+  needsValidAcks: SENT,
+  append: SENT,
+  together: SENT,
+  quotas: SENT,
+  transfer: SENT,
+  call: SENT,
+  // Only with `call`.
+  early: SENT,
+  // Only if true. The senders that turn it off beside `acks` run on the leader.
+  isMove: SENT,
+  isShared: local('Its connector runs on the leader of the partition that has its queues'),
+  onlyAsLeader: local('It keeps the send from being forwarded'),
+  arrivedAt: ARRIVED_AT,
+} satisfies FieldTable<SendOptions>;
+
+export const LEASE_TOKEN = {
+  channel: SENT,
+  sequence: SENT,
+  attempt: SENT,
+} satisfies FieldTable<LeaseToken>;
+
+export const SEND_ACK = {
+  ...LEASE_TOKEN,
+  report: local('A send that crosses nodes has it in `Transfer.reports`'),
+} satisfies FieldTable<Ack>;
+
+export const TRANSFER = {
+  positions: SENT,
+  reports: SENT,
+  mayDrop: SENT,
+} satisfies FieldTable<Transfer>;
+
+export const RECEIVE_REQUEST = {
+  channel: SENT,
+  max: SENT,
+  maxBytes: SENT,
+  waitMs: SENT,
+  dispatchMode: SENT,
+  createMissing: SENT,
+  perSubChannelMax: SENT,
+  inFlightMax: SENT,
+  consumer: SENT,
+  isIntermediary: SENT,
+  connection: SENT,
+  lock: SENT,
+  isMove: SENT,
+  groupBatches: local("Its connector forwards such requests to the queue's leader"),
+  selector: local('A queue on another node refuses it'),
+  signal: local('`Ask.abort` stands for it'),
+} satisfies FieldTable<ReceiveRequest>;
+
+export const CONSUME_REQUEST = {
+  channel: SENT,
+  dispatchMode: sentAs('leaseMs'),
+  credit: SENT,
+  creditBytes: SENT,
+  priority: SENT,
+  exclusive: SENT,
+  single: SENT,
+  takesOver: SENT,
+  rejoinsLast: SENT,
+  perSubChannelMax: SENT,
+  consumer: SENT,
+  connection: SENT,
+  profile: SENT,
+  isIntermediary: SENT,
+  selectorSource: SENT,
+  place: SENT,
+  early: sentAs('keepsEntries'),
+  isAckedOnArrival: sentSince(
+    '0.8.0',
+    'It takes the consumer for one that holds leases when it applies a length limit',
+  ),
+  groupBatches: local("Its connector forwards such requests to the queue's leader"),
+  selector: local('A queue on another node refuses it, and takes `selectorSource`'),
+  pendingCredit: local('The leader has its own, for the credit that it holds back'),
+  onDeliveries: local('`Tell.deliveries` stands for it'),
+  onCancel: local('`Tell.cancelled` stands for it'),
+  onReattach: local("The consumer's own node calls it"),
+} satisfies FieldTable<PlacedConsumeRequest>;
+
+export const CONSUMER_PROFILE = {
+  prefetch: SENT,
+  pause: local('A function, for the reasons that operators see'),
+  heldFor: local('As for `pause`'),
+} satisfies FieldTable<ConsumerProfile>;
+
+export const SETTLE_REQUEST = {
+  tokens: SENT,
+  settlement: SENT,
+  durable: SENT,
+  late: SENT,
+  report: SENT,
+  call: SENT,
+  inOrder: local("Its connector forwards such requests to the queue's leader"),
+  findsReplayed: local("Its connector forwards such requests to the queue's leader"),
+  arrivedAt: ARRIVED_AT,
+} satisfies FieldTable<SettleRequest>;
+
+export const SETTLEMENT = {
+  kind: SENT,
+  to: SENT,
+  delayMs: SENT,
+  leaseMs: SENT,
+  channel: SENT,
+  ...LEASE_END,
+  priorities: sentSince('0.8.0', 'A moved message keeps the priority that it had in its queue'),
+} satisfies FieldTable<Settlement>;
+
+export const COMMIT = {
+  settlements: SENT,
+  sends: SENT,
+  cancellations: SENT,
+  states: SENT,
+  call: SENT,
+  arrivedAt: ARRIVED_AT,
+} satisfies FieldTable<Commit>;
+
+export const COMMITTED_SETTLEMENT = {
+  token: SENT,
+  outcome: SENT,
+  report: SENT,
+  delayMs: SENT,
+  replacement: SENT,
+  ...LEASE_END,
+} satisfies FieldTable<CommittedSettlement>;
+
+export const PARKED_REQUEST = {
+  channel: SENT,
+  sequences: SENT,
+  dispatchMode: SENT,
+  lock: SENT,
+  consumer: SENT,
+  connection: SENT,
+  isIntermediary: SENT,
+} satisfies FieldTable<ParkedRequest>;
+
+export const GROUP_LOCK = {
+  queue: SENT,
+  group: SENT,
+  id: SENT,
+} satisfies FieldTable<GroupLock>;
+
+export const LOCK_CALL = {
+  ...GROUP_LOCK,
+  arrivedAt: ARRIVED_AT,
+} satisfies FieldTable<GroupLock & Arrival>;
+
+export const ACQUIRE_REQUEST = {
+  channel: SENT,
+  group: SENT,
+  lockMs: SENT,
+  waitMs: SENT,
+  consumer: SENT,
+  connection: SENT,
+  isIntermediary: local('A lock is no delivery'),
+  signal: local('`Ask.abort` stands for it'),
+} satisfies FieldTable<AcquireRequest>;
+
+export const GROUP_LIST_REQUEST = {
+  channel: SENT,
+  stateSetAfter: SENT,
+  skip: SENT,
+  max: SENT,
+} satisfies FieldTable<GroupListRequest>;
+
+export const CLAIM = {
+  node: SENT,
+  held: SENT,
+  leased: SENT,
+  settled: SENT,
+  locks: SENT,
+  entries: SENT,
+  // The attachment sets it.
+  received: SENT,
+} satisfies FieldTable<Claim>;

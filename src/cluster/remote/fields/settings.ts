@@ -1,0 +1,73 @@
+// A channel's settings travel as JSON, in changes and in the catalog, and every later release reads them from the store. A node of the
+// previous release ignores a new one, so that needs a store feature if ignoring it would lose or reorder messages.
+import type { LogSettings } from '../../../core/log-types.js';
+import type { GroupKeySettings } from '../../../core/message.js';
+import { BATCH_LOGS, GROUP_KEYS } from '../../../core/ports/store-features.js';
+import type {
+  BackoffSettings,
+  DeadLetterSettings,
+  OrderingSettings,
+  QueueSettings,
+} from '../../../core/queue-types.js';
+import { SENT, sentWith, type FieldTable } from './table.js';
+
+export const QUEUE_SETTINGS = {
+  durable: SENT,
+  maxPriority: SENT,
+  ordering: SENT,
+  maxLength: SENT,
+  maxLengthBytes: SENT,
+  overflow: SENT,
+  messageTtlMs: SENT,
+  expiry: SENT,
+  standsInFor: SENT,
+  owner: SENT,
+  isInternal: SENT,
+  retentionMs: SENT,
+  orderedDelayMsMax: SENT,
+  orderedDelayRaisedAt: SENT,
+  deadLetter: SENT,
+  expiredLeaseTo: SENT,
+  dueTo: SENT,
+  backoff: SENT,
+  dedupWindowMs: SENT,
+  subChannelMarks: SENT,
+  subChannels: SENT,
+  groupKey: sentWith(GROUP_KEYS, '0.7.0'),
+} satisfies FieldTable<QueueSettings>;
+
+export const ORDERING_SETTINGS = {
+  lowest: SENT,
+  highest: SENT,
+  normal: SENT,
+  priorityTurns: SENT,
+  countsDelayed: SENT,
+} satisfies FieldTable<OrderingSettings>;
+
+export const DEAD_LETTER_SETTINGS = {
+  target: SENT,
+  maxReceiveCount: SENT,
+  reasons: SENT,
+  inOrder: SENT,
+  atLeastOnce: SENT,
+} satisfies FieldTable<DeadLetterSettings>;
+
+export const BACKOFF_SETTINGS = {
+  minMs: SENT,
+  maxMs: SENT,
+} satisfies FieldTable<BackoffSettings>;
+
+export const GROUP_KEY_SETTINGS = {
+  protocol: SENT,
+  attribute: SENT,
+  defaultKey: SENT,
+} satisfies FieldTable<GroupKeySettings>;
+
+export const LOG_SETTINGS = {
+  retentionMs: SENT,
+  retentionCount: SENT,
+  retentionBytes: SENT,
+  inherited: SENT,
+  partOf: SENT,
+  batchFormat: sentWith(BATCH_LOGS, '0.7.0'),
+} satisfies FieldTable<LogSettings>;

@@ -1,0 +1,74 @@
+// Each type that crosses nodes or releases has a table of its fields, so a new field does not compile until it is classified. See docs/adr/0104.
+import { PREVIOUS_RELEASE, type Release } from '../../../core/ports/releases.js';
+
+interface Sent {
+  readonly is: 'sent';
+  readonly since: Release;
+  /** Its name on the wire, if that is another. */
+  readonly as?: string;
+  /** The feature that the other node, or the store, must have before the field is used. */
+  readonly feature?: string;
+  /** For a new field without a feature: what a node of the previous release does, which ignores it. */
+  readonly whenIgnored?: string;
+}
+
+interface Local {
+  readonly is: 'local';
+  /** Why the other node does not need it. */
+  readonly why: string;
+}
+
+export type Field = Sent | Local;
+
+/** The fields of all members of a union. */
+type KeysOf<T> = T extends unknown ? keyof T : never;
+
+export type FieldTable<T> = Readonly<Record<KeysOf<T>, Field>>;
+
+/** A field that the previous release sends and reads too. */
+export const SENT = { is: 'sent', since: PREVIOUS_RELEASE } as const;
+
+export function sentAs<const Name extends string>(as: Name): Sent & { readonly as: Name } {
+  return { ...SENT, as };
+}
+
+/** A field that is used only where this feature is. */
+export function sentWith(feature: string, since: Release): Sent {
+  return { is: 'sent', since, feature };
+}
+
+/** A new field that every node gets, and that a node of the previous release may ignore. */
+export function sentSince(since: Exclude<Release, typeof PREVIOUS_RELEASE>, whenIgnored: string): Sent {
+  return { is: 'sent', since, whenIgnored };
+}
+
+export function local(why: string): Local {
+  return { is: 'local', why };
+}
+
+type WireName<Entry, Key> = Entry extends Local
+  ? never
+  : Entry extends { readonly as: infer Name extends string }
+    ? Name
+    : Key;
+
+type SentFields<Table, T> = {
+  [Key in keyof T as Key extends keyof Table ? WireName<Table[Key], Key> : never]: T[Key];
+};
+
+/**
+ * Copies the sent fields, for a request that travels as a plain value. The bytes follow the table's order, and have even the absent
+ * fields of the previous release, as that release writes them. The caller decides about a field that needs a feature.
+ */
+export function sentFields<Table extends Readonly<Record<string, Field>>, T extends object>(
+  table: Table,
+  value: T,
+): SentFields<Table, T> {
+  const plain: Record<string, unknown> = {};
+  for (const [key, field] of Object.entries(table)) {
+    if (field.is === 'local' || field.feature !== undefined) continue;
+    const given = (value as Record<string, unknown>)[key];
+    if (given !== undefined || field.since === PREVIOUS_RELEASE) plain[field.as ?? key] = given;
+  }
+  return plain as SentFields<Table, T>;
+}
