@@ -256,15 +256,15 @@ describe('a lease that is due', () => {
     const log = channelName('unsent');
     const held = await hold(gateway, log, 'window');
     const isLeased = async (): Promise<boolean> => {
-      const { runs = [] } = (await leader.broker.batches.describeWindow({ ...held.window, withRuns: true }))!;
+      const { runs } = (await leader.broker.batches.describeWindow({ ...held.window, withRuns: true }))!;
       return runs.some(({ state }) => state === 'leased');
     };
-    const unsent = deferred<void>();
+    const unsent = deferred<undefined>();
     gateway.node.placement.leaseCalls.deferExpiry(log, unsent.promise);
     await pass(RULES.leaseMs);
     await pass(RULES.leaseMs);
     expect(await isLeased()).toBe(true);
-    unsent.resolve();
+    unsent.resolve(undefined);
     await expect.poll(isLeased, PATIENTLY).toBe(false);
   });
 
