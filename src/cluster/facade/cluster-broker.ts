@@ -125,7 +125,6 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
       ...shared,
       locks: tracked,
       arrived: this.arrived,
-      leads: (partition) => parts.own.get(partition) !== undefined,
       cancelConsumers: (...lost) => this.consumers.cancelIn(...lost),
     });
     this.consumers = new ClusterConsumers({

@@ -26,6 +26,23 @@ describe('a lease with a deadline', () => {
     expect(await broker.settle({ tokens: [old, a], settlement: ACK })).toEqual({ refused: [0] });
   });
 
+  it("holds if the client's own node grants it after its last write as the leader", async () => {
+    const { leader, own, ready } = await start();
+    const request = {
+      channel,
+      max: 1,
+      waitMs: 0,
+      dispatchMode: { kind: 'lease', leaseMs: 600_000 },
+    } as const;
+    const [stored] = await leader.broker.peek(channel, 1);
+    vi.spyOn(own.broker, 'receive').mockResolvedValueOnce([{ ...stored!, attempt: 1, leaseEndsAt: 2 ** 50 }]);
+    const tokens = await leader.broker.receive(request);
+    await own.leadership.release();
+    await vi.waitUntil(() => ![undefined, own].includes(leader.node.own.get(1)), PATIENTLY);
+    expect(await ready()).toEqual([]);
+    expect(await leader.broker.settle({ tokens, settlement: ACK })).toEqual({ refused: [] });
+  });
+
   it('ends without being counted if its message was lost with a link, and only then', async () => {
     const { broker, get, interrupted, gateway } = await start();
     await get(600_000);

@@ -21,7 +21,6 @@ export interface HoldingsParts extends LostLeasesParts {
   readonly routes: Routes;
   readonly locks: TrackedLocks;
   readonly arrived: Pick<ArrivedCalls, 'earliestIn'>;
-  readonly leads: (partition: number) => boolean;
   /** See `RouteParts`. */
   readonly clock: Clock;
 }
@@ -99,12 +98,14 @@ export class Holdings {
       if (held?.get(one.sequence) === one.attempt || this.#lost.has(one)) this.#lost.noteReissued(one);
   }
 
-  /** Call before a client gets these deliveries, which are of one queue. Unless they are remote or early, only leases without a deadline are kept. */
+  /** Call before a client gets these deliveries, which are of one queue. Those without a lease are kept only if they are remote or early. */
   received(deliveries: readonly Delivery[], isRemoteOrEarly: boolean, lock?: GroupLock): void {
     this.noteReissued(deliveries);
     const [first] = deliveries;
     const queue =
-      first && (isRemoteOrEarly || first.leaseEndsAt === 0) ? this.#queueOf(first.channel) : undefined;
+      first && (isRemoteOrEarly || first.leaseEndsAt !== undefined)
+        ? this.#queueOf(first.channel)
+        : undefined;
     if (queue === undefined) return;
     const endsAt = first?.leaseEndsAt;
     if (endsAt === 0) {
@@ -228,8 +229,11 @@ export class Holdings {
     return this.#queueOf(channel)?.attempts.get(sequence) === attempt;
   }
 
-  /** Stops tracking leases. Returns those that this node held, by queue, and `withRemote` also all those of other nodes' queues. */
-  #forget(tokens: readonly LeaseToken[], withRemote = false): ReadonlyMap<HeldQueue, readonly LeaseToken[]> {
+  /** Stops tracking leases. Returns those that this node held, by queue, and `withUntracked` also all others. */
+  #forget(
+    tokens: readonly LeaseToken[],
+    withUntracked = false,
+  ): ReadonlyMap<HeldQueue, readonly LeaseToken[]> {
     const forgotten = new Map<HeldQueue, LeaseToken[]>();
     let last: ChannelName | undefined;
     let queue: HeldQueue | undefined;
@@ -240,7 +244,7 @@ export class Holdings {
       last = channel;
       if (queue === undefined) continue;
       if (queue.attempts.get(sequence) === attempt) queue.attempts.delete(sequence);
-      else if (!withRemote || this.#parts.leads(queue.partition)) continue;
+      else if (!withUntracked) continue;
       if (queue.attempts.size === 0) this.#queues.delete(queue.name);
       if (!forgotten.has(queue)) forgotten.set(queue, []);
       forgotten.get(queue)?.push({ channel: queue.name, sequence, attempt });
