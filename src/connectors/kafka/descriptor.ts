@@ -151,7 +151,7 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
     load: async ({ connectors }, isPartitioned) =>
       (await import('./protocol.js')).loadProtocol(connectors.kafka, isPartitioned),
   },
-  loadServices: () => [import('./partitioned/calls.js')],
+  loadServices: () => [import('./partitioned/calls.js'), import('./share/services.js')],
   loadStored: async () => (await import('./stored.js')).loadStored(),
   importer: { loadTerraform: async () => (await import('./topics/terraform.js')).terraform },
 };

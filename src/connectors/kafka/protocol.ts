@@ -140,7 +140,10 @@ function createServer(
       ...(await lagMetrics({ ...context, coordinated: partitioned?.registries })),
       ...shared.schemaRegistry.metrics(),
     ],
-    join: async () => partitioned?.start(traces.observe.bind(traces)),
+    async join() {
+      shared.shares.finder.start();
+      partitioned?.start(traces.observe.bind(traces));
+    },
     declarations: async () => [
       ...resourceSteps(resources, declaredTopics(config, context)),
       ...shared.groupSettings.declarations(),
@@ -167,6 +170,7 @@ function createServer(
       shared.authorizer.stop();
       shared.topics.stop();
       shared.faults.stop();
+      shared.shares.finder.stop();
       await Promise.all([
         compactor.stop(),
         partitioned?.stop(),

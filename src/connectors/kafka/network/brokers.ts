@@ -6,6 +6,9 @@ import type { KafkaConfig } from '../config.js';
 import { advertisedEndpoint } from './advertised.js';
 import { listenersOf } from './listeners.js';
 
+/** For each log, the nodes through which one client's share sessions fetch it. */
+export type ServingNodes = ReadonlyMap<ChannelName, readonly string[]>;
+
 interface KafkaBroker extends Endpoint {
   readonly nodeId: number;
 }
@@ -34,13 +37,14 @@ export class Brokers {
     this.#nodes = nodes;
   }
 
-  viewOf(connection: Parameters<typeof advertisedEndpoint>[1]): ClusterView {
+  /** `serving` has the nodes that the client must go on using for a log, as long as they are listed. */
+  viewOf(connection: Parameters<typeof advertisedEndpoint>[1], serving?: ServingNodes): ClusterView {
     const { nodeId, clusterId } = this.#config;
     const own = advertisedEndpoint(this.#config, connection);
     const listener = listenersOf(this.#config).find(({ name }) => name === connection.listener);
     // Without an advertised host, nobody knows how this client could reach the other nodes.
     if (this.#nodes !== undefined && listener !== undefined && listener.advertisedHost !== '')
-      return { clusterId, ...viewOfCluster(this.#nodes.layoutOf(listener.name), own) };
+      return { clusterId, ...viewOfCluster(this.#nodes.layoutOf(listener.name), own, serving) };
     const self = { nodeId, ...own };
     return {
       clusterId,
@@ -61,7 +65,11 @@ export class Brokers {
 }
 
 /** Each address is one broker, so nodes behind a load balancer look like one. `own` is listed if no node is, as when the last one stops. */
-function viewOfCluster(layout: ClusterLayout, own: Endpoint): Omit<ClusterView, 'clusterId'> {
+function viewOfCluster(
+  layout: ClusterLayout,
+  own: Endpoint,
+  serving: ServingNodes | undefined,
+): Omit<ClusterView, 'clusterId'> {
   const byAddress = brokersAt(layout.endpoints.size > 0 ? [...layout.endpoints.values()] : [own]);
   const brokers = [...byAddress.values()].sort((a, b) => a.nodeId - b.nodeId);
   const byNode = new Map<string | undefined, KafkaBroker | undefined>();
@@ -69,11 +77,17 @@ function viewOfCluster(layout: ClusterLayout, own: Endpoint): Omit<ClusterView, 
   // A leader that clients cannot reach, or none, has a substitute that forwards. All nodes choose the same one.
   const substituteFor = (name: string): KafkaBroker =>
     brokers[brokers.length > 1 ? hashOf(name) % brokers.length : 0] as KafkaBroker;
+  // Clients with one name may use several nodes for a log. They are all told the same one, and the leader if possible.
+  const nodeFor = (log: ChannelName): string | undefined => {
+    const leader = layout.leaderOf({ log });
+    const used = serving?.get(log)?.filter((node) => byNode.has(node)) ?? [];
+    return used.length === 0 || used.some((node) => node === leader) ? leader : used.toSorted()[0];
+  };
   return {
     brokers,
     controller: byNode.get(layout.leaderOf(ON_CONTROLLER)) ?? substituteFor(''),
     coordinatorOf: (key) => byNode.get(layout.leaderOf({ key })) ?? substituteFor(key),
-    leaderOf: (log) => (byNode.get(layout.leaderOf({ log })) ?? substituteFor(log)).nodeId,
+    leaderOf: (log) => (byNode.get(nodeFor(log)) ?? substituteFor(log)).nodeId,
   };
 }
 

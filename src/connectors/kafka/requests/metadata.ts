@@ -30,7 +30,10 @@ export const metadata: Handler<'Metadata'> = {
   async handle(request, call) {
     const { topics: asked, allowAutoTopicCreation } = request;
     const { client, shared, connection, version } = call;
-    const view = shared.brokers.viewOf(connection);
+    const { brokers, shares } = shared;
+    let view = brokers.viewOf(connection);
+    if (view.brokers.length > 1 && asked?.length !== 0 && shares.isInUse)
+      view = brokers.viewOf(connection, await shares.finder.find(connection));
     const creations =
       allowAutoTopicCreation && shared.config.autoCreateTopicsEnable ? { left: CREATIONS_MAX } : undefined;
     const withOperations = (topic: Topic): MetadataResponseTopic => ({

@@ -13,6 +13,7 @@ import type {
   ShareAcknowledgeRequestAcknowledgementBatch,
 } from '../wire/gen/messages.js';
 import type { SessionName } from './sessions.js';
+import type { ResponseDeadline } from './response-deadline.js';
 
 /** By Kafka's acknowledge type. */
 const OUTCOMES: readonly WindowOutcome[] = ['skip', 'accept', 'release', 'reject', 'renew'];
@@ -66,6 +67,7 @@ export function acknowledge(
   { groupId: window, memberId: holder }: SessionName,
   { topics, isRenewAck }: Pick<ShareAcknowledgeRequest, 'topics' | 'isRenewAck'>,
   call: Call,
+  deadline: ResponseDeadline,
 ): Promise<PartitionResult[]> {
   const { client, shared } = call;
   const all = topics.flatMap(({ topicId, partitions }) => partitions.map((one) => ({ topicId, ...one })));
@@ -76,7 +78,7 @@ export function acknowledge(
       const channel = partitionLog(topic, partitionIndex);
       if (settlements.length === 0) return { topicId, partitionIndex };
       const settle = (): Promise<WindowRefusal | undefined> =>
-        client.broker.batches.settle({ channel, window, holder, settlements });
+        deadline.limit(client.broker.batches.settle({ channel, window, holder, settlements }));
       const refusal = shared.shares.isInUse ? await shared.faults.acknowledge(channel, settle) : 'no-window';
       if (refusal !== undefined) throw refusalOf(refusal);
       await shared.traces.reports.settled(channel);

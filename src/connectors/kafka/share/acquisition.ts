@@ -18,6 +18,7 @@ import type { ShareFetchRequest, ShareFetchResponsePartitionData } from '../wire
 import { lockDurationMs, refusalOf, type PartitionResult } from './acknowledgements.js';
 import type { SessionPartition, ShareSession } from './sessions.js';
 import { groupSetting } from '../groups/group-settings.js';
+import type { ResponseDeadline } from './response-deadline.js';
 
 const RECORD_LIMIT_MODE = 1;
 /** Unless its first batch is larger. */
@@ -55,6 +56,9 @@ export class Acquisition {
   readonly #session: ShareSession;
   #request: ShareFetchRequest;
   readonly #call: Call;
+  readonly #deadline: ResponseDeadline;
+  /** The calls for records that have no answer yet, which at the end are those that have missed the deadline. */
+  readonly #leasing = new Map<ChannelName, Promise<unknown>>();
   /** Those without a failure. */
   readonly #sources = new Map<SessionPartition, Source>();
   readonly #failures = new Map<SessionPartition, Failure>();
@@ -68,7 +72,8 @@ export class Acquisition {
   #records = 0;
   #bytes = 0;
 
-  constructor(session: ShareSession, request: ShareFetchRequest, call: Call) {
+  constructor(session: ShareSession, request: ShareFetchRequest, call: Call, deadline: ResponseDeadline) {
+    this.#deadline = deadline;
     this.#session = session;
     this.#request = request;
     this.#call = call;
@@ -109,7 +114,7 @@ export class Acquisition {
     const { clock } = connection.context;
     const { fetches, groupId } = this.#session;
     const acquired = this.#all.filter(({ ranges }) => ranges.length > 0);
-    shared.shares.sessions.endFetch(this.#session, this.#fetch);
+    this.#endFetch();
     if (acquired.length === 0) return true;
     if (!isAnswered || this.#isOver || clock.now() >= this.#locksEndAt) {
       for (const source of acquired) this.#takeBack(source);
@@ -124,6 +129,21 @@ export class Acquisition {
     if (realTime(clock).now() > this.#lateAt) fetches.answeredLate(this.#fetch, withLast);
     else void shared.shares.sessions.release(this.#session, withLast, { fetch: this.#fetch, end: 'arrived' });
     return true;
+  }
+
+  /** A leader may still lease records for a call that has missed the deadline. Nobody gets them, so they are taken back when it answers. */
+  #endFetch(): void {
+    const { sessions } = this.#call.shared.shares;
+    const end = (): void => sessions.endFetch(this.#session, this.#fetch);
+    if (this.#leasing.size === 0) {
+      end();
+      return;
+    }
+    const unsent = { fetch: this.#fetch, end: { cause: 'unsent' } } as const;
+    const takenBack = Array.from(this.#leasing, ([log, leasing]) =>
+      leasing.finally(() => sessions.release(this.#session, [log], unsent)),
+    );
+    void Promise.allSettled(takenBack).then(end);
   }
 
   get #all(): Source[] {
@@ -199,7 +219,9 @@ export class Acquisition {
     const window = this.#session.groupId;
     const ready = await mapInSlices(sources, async ({ place, log }) => {
       try {
-        const found = await leaderWaits.read(log, () => shares.describeWindow({ channel: log, window }));
+        const found = await this.#deadline.limit(
+          leaderWaits.read(log, () => shares.describeWindow({ channel: log, window })),
+        );
         place.log = found && log;
         return found?.canLease;
       } catch (caught) {
@@ -221,7 +243,9 @@ export class Acquisition {
     const partitions = missing().map(({ topic, place: { partition } }) => ({ topic, partition }));
     if (partitions.length > 0 && shares.isInUse) {
       try {
-        this.#unstarted = new Set(await groups.openShares({ groupId: this.#session.groupId, partitions }));
+        this.#unstarted = new Set(
+          await this.#deadline.limit(groups.openShares({ groupId: this.#session.groupId, partitions })),
+        );
       } catch (caught) {
         // A consumer stops at a coordinator's error code in a partition.
         failure =
@@ -259,12 +283,18 @@ export class Acquisition {
       const awaited = started.length > 0 ? started : this.#all;
       const positions = awaited.map(({ log }) => ({ channel: log, offset: Number.MAX_SAFE_INTEGER }));
       // The next round reports an error of the wait for the partitions that it concerns.
-      isLastRound = await client.broker.batches
-        .wait({ positions, ...(started.length > 0 && { window }), committedOnly: false, waitMs, signal })
-        .then(
-          () => false,
-          () => true,
-        );
+      const waiting = client.broker.batches.wait({
+        positions,
+        ...(started.length > 0 && { window }),
+        committedOnly: false,
+        waitMs,
+        signal,
+      });
+      isLastRound = await this.#deadline.limit(waiting).then(
+        () => false,
+        () => true,
+      );
+      if (this.#deadline.hasPassed) return;
       if (slice.isSpent()) await slice.next();
       // The client may have lost its right meanwhile.
       requireRight(this.#call, 'group', window);
@@ -275,12 +305,13 @@ export class Acquisition {
     const { client, shared, connection } = this.#call;
     const { maxRecords, shareAcquireMode, batchSize } = this.#request;
     if (this.#isOver || this.#records >= maxRecords || (this.#records > 0 && this.#bytes >= bytesMax)) return;
+    if (this.#deadline.hasPassed) return;
     // A topic that was created again during the wait has the same log name.
     requireTopicById(this.#call, source.place.topicId);
     const locksEndAt = afterJump(connection.context.clock) + lockDurationMs(this.#session, this.#call);
     const unsent = (source.unsent ??= deferred());
     shared.shares.leaseCalls.deferExpiry(source.log, unsent.promise);
-    const leased = await client.broker.batches.lease({
+    const leasing = client.broker.batches.lease({
       channel: source.log,
       window: this.#session.groupId,
       holder: this.#session.memberId,
@@ -293,6 +324,8 @@ export class Acquisition {
       maxBytes: bytesMax - this.#bytes,
       atLeastOne: this.#records === 0,
     });
+    this.#leasing.set(source.log, leasing);
+    const leased = await this.#deadline.limit(leasing.finally(() => this.#leasing.delete(source.log)));
     if (leased === undefined) source.place.log = undefined;
     if (leased?.ranges[0] === undefined) {
       unsent.resolve();
@@ -302,7 +335,7 @@ export class Acquisition {
     this.#locksEndAt = Math.min(this.#locksEndAt, locksEndAt);
     source.ranges = leased.ranges;
     source.from = leased.ranges[0].first;
-    const batches = leased.batches ?? (await this.#readAgain(source));
+    const batches = leased.batches ?? (await this.#deadline.limit(this.#readAgain(source)));
     source.pages = [{ batches, aborted: [] }];
     source.records = batches.map(wireBatchOf);
     for (const { first, end } of source.ranges) this.#records += end - first;

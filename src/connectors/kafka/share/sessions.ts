@@ -10,6 +10,8 @@ import { ErrorCode, KafkaError } from '../wire/errors.js';
 import { ABANDONED_FETCHES_MAX, OpenFetches } from './open-fetches.js';
 import { causeOfClose } from '../../../transport/net/close-cause.js';
 import { NO_OUTPUT, type OutputPosition } from '../../../base/memory/output-progress.js';
+import type { ClientName } from './services.js';
+import { channelOf } from '../topics/names.js';
 
 export const OPENING = 0;
 export const CLOSING = -1;
@@ -93,6 +95,17 @@ export class ShareSessions {
     for (const [fetch, logs] of session.fetches.takeLate())
       void this.release(session, logs, { fetch, end: 'arrived' });
     return session;
+  }
+
+  /** The logs that a client's sessions fetch through this node. */
+  logsOf({ host, clientId }: ClientName): ChannelName[] {
+    const logs = new Set<ChannelName>();
+    for (const { connection, partitions } of this.#byName.values()) {
+      if (connection.clientId !== clientId || connection.socket.remoteAddress !== host) continue;
+      for (const { topic, partition } of partitions.values())
+        if (topic !== undefined) logs.add(channelOf(topic, partition));
+    }
+    return [...logs];
   }
 
   isOpen(session: ShareSession): boolean {

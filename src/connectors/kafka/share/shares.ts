@@ -8,10 +8,12 @@ import { requireGroupId } from '../groups/limits.js';
 import type { GroupOperations } from '../groups/operations.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import { ShareSessions } from './sessions.js';
+import { SessionFinder } from './session-finder.js';
 
 /** What the share requests of one node have in common. */
 export class Shares {
   readonly sessions: ShareSessions;
+  readonly finder: SessionFinder;
   /** See `WindowLease.node`. */
   readonly node: string | undefined;
   readonly leaseCalls: LeaseCalls;
@@ -22,6 +24,7 @@ export class Shares {
 
   constructor(context: ServerContext, groups: GroupOperations) {
     this.sessions = new ShareSessions(context.ownBroker, context.placement.node);
+    this.finder = new SessionFinder(context.nodes?.peers, this.sessions);
     this.node = context.placement.node;
     this.leaseCalls = context.placement.leaseCalls;
     this.#context = context;

@@ -2,6 +2,7 @@ import type { Handler } from '../../session/handler.js';
 import { acknowledge, byTopic, lockDurationMs, requireSessionName } from '../../share/acknowledgements.js';
 import { CLOSING } from '../../share/sessions.js';
 import { withGroup } from '../groups/group-call.js';
+import { ResponseDeadline } from '../../share/response-deadline.js';
 
 export const shareAcknowledge: Handler<'ShareAcknowledge'> = {
   versions: [1, 2],
@@ -9,7 +10,12 @@ export const shareAcknowledge: Handler<'ShareAcknowledge'> = {
     withGroup(call, request.groupId ?? '', async () => {
       const { sessions } = call.shared.shares;
       const session = sessions.advance(requireSessionName(request), request.shareSessionEpoch);
-      const results = await acknowledge(session, request, call);
+      const results = await acknowledge(
+        session,
+        request,
+        call,
+        new ResponseDeadline(call, 'ShareAcknowledge', 0),
+      );
       if (request.shareSessionEpoch === CLOSING) await sessions.close(session);
       return { acquisitionLockTimeoutMs: lockDurationMs(session, call), responses: byTopic(results) };
     }),

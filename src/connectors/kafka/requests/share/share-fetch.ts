@@ -15,12 +15,14 @@ import type { ShareFetchRequest } from '../../wire/gen/messages.js';
 import { invalidRequest } from '../admin/outcomes.js';
 import { withGroup } from '../groups/group-call.js';
 import { fetchWithinQuota } from '../../session/quota.js';
+import { ResponseDeadline } from '../../share/response-deadline.js';
 
 export const shareFetch: Handler<'ShareFetch'> = {
   versions: [1, 2],
   handle: (request, call) =>
     withGroup(call, request.groupId ?? '', async () => {
       const { slice } = call.connection;
+      const deadline = new ResponseDeadline(call, 'ShareFetch', request.maxWaitMs);
       // With many partitions, decoding the request, updating the session and encoding the response each need a turn of their own.
       if (slice.isSpent()) await slice.next();
       const isClosing = request.shareSessionEpoch === CLOSING;
@@ -29,10 +31,10 @@ export const shareFetch: Handler<'ShareFetch'> = {
       );
       const session = sessionOf(request, hasAcks, call);
       const acquisition =
-        isClosing || request.isRenewAck ? undefined : new Acquisition(session, request, call);
+        isClosing || request.isRenewAck ? undefined : new Acquisition(session, request, call, deadline);
       let responses: Responses;
       try {
-        responses = await respond({ session, request, hasAcks, acquisition }, call);
+        responses = await respond({ session, request, hasAcks, acquisition, deadline }, call);
       } catch (caught) {
         acquisition?.finish(false);
         throw caught;
@@ -52,11 +54,15 @@ interface Fetch {
   readonly session: ShareSession;
   readonly request: ShareFetchRequest;
   readonly hasAcks: boolean;
+  readonly deadline: ResponseDeadline;
   /** Absent if the request only closes its session or renews locks. */
   readonly acquisition: Acquisition | undefined;
 }
 
-async function respond({ session, request, hasAcks, acquisition }: Fetch, call: Call): Promise<Responses> {
+async function respond(
+  { session, request, hasAcks, acquisition, deadline }: Fetch,
+  call: Call,
+): Promise<Responses> {
   const { slice } = call.connection;
   const fetch = async (): Promise<FetchedShare[]> => {
     if (acquisition === undefined) return [];
@@ -67,7 +73,7 @@ async function respond({ session, request, hasAcks, acquisition }: Fetch, call: 
   };
   // The records are read while the acknowledgements are on their way to the disk.
   const [acknowledged, fetched] = await Promise.all([
-    hasAcks ? acknowledge(session, request, call) : [],
+    hasAcks ? acknowledge(session, request, call, deadline) : [],
     fetch(),
   ]);
   if (request.shareSessionEpoch === CLOSING) await call.shared.shares.sessions.close(session);
