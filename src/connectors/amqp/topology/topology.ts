@@ -1,5 +1,6 @@
 import type { Clock } from '../../../base/clock.js';
 import { silentLog, type Log } from '../../../base/log.js';
+import { BrokerError } from '../../../core/errors.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { IgnoredSettings } from '../mapping/ignored-settings.js';
 import type { QueueChannelMapping } from '../mapping/queue-channel.js';
@@ -227,7 +228,10 @@ export class Topology {
       ...recorded(sharing, isDurable(definition), record),
       ...fence,
     ]);
-    const queue = this.#putQueue(vhost, definition);
+    this.#applyOwn(() => this.#putQueue(vhost, definition));
+    const queue = vhost.queues.get(definition.name);
+    if (queue === undefined)
+      throw new BrokerError('unavailable', `Queue '${definition.name}' was deleted meanwhile. Try again`);
     vhost.churn.queuesCreated++;
     // A policy may have changed meanwhile.
     if (!sameTable(queue.effective, made.effective)) {
@@ -300,8 +304,10 @@ export class Topology {
         onCounted?.(
           changes.reduce((sum, one, i) => sum + (one.do === 'delete-queue' ? (results[i] ?? 0) : 0), 0),
         );
-        gone.apply();
-        for (const { name } of queues) this.#removeQueue(vhost, name);
+        this.#applyOwn(() => {
+          gone.apply();
+          for (const { name } of queues) this.#removeQueue(vhost, name);
+        });
       },
     );
   }
@@ -330,8 +336,10 @@ export class Topology {
         const attaching = internalSubscriptions?.attachTransient(vhost, exchange);
         if (attaching !== undefined) await attaching;
       }
-      vhost.putExchange(exchange);
-      for (const binding of awaited) vhost.putBinding(binding);
+      this.#applyOwn(() => {
+        vhost.putExchange(exchange);
+        for (const binding of awaited) vhost.putBinding(binding);
+      });
       this.ignored.check('exchange argument', exchange.arguments.keys(), {
         vhost: vhost.name,
         exchange: exchange.name,
@@ -362,8 +370,10 @@ export class Topology {
       const record = { do: 'remove', kind: EXCHANGE_KIND, key: resourceKey(vhost.name, name) } as const;
       const changes = [...gone.changes, ...recorded(this.sharing, exchange.durable, record)];
       if (changes.length > 0) await this.#broker.change(changes);
-      gone.apply();
-      vhost.removeExchange(name);
+      this.#applyOwn(() => {
+        gone.apply();
+        vhost.removeExchange(name);
+      });
     });
     if (isDelayed(exchange)) await this.#reportDelays(vhost);
   }
@@ -383,7 +393,7 @@ export class Topology {
           ...recorded(this.sharing, binding.durable, bindingChange(vhost.name, binding)),
           ...fence,
         ]);
-      vhost.putBinding(binding);
+      this.#applyOwn(() => vhost.putBinding(binding));
     };
     // A client that reconnects repeats its bindings, and must not wait for the controller's locks to do so.
     const isSettled =
@@ -416,7 +426,7 @@ export class Topology {
     };
     await this.#remove(vhost, bindingNames(vhost, wanted), removal, async (gone) => {
       if (gone.sources.size > 0 && gone.changes.length > 0) await this.#broker.change(gone.changes);
-      gone.apply();
+      this.#applyOwn(gone.apply);
     });
   }
 
@@ -441,6 +451,14 @@ export class Topology {
       } else retry = this.#remove(vhost, own, removal, remove);
     });
     await retry;
+  }
+
+  /**
+   * Applies a stored change to this node's memory, unless the registry's watchers do that for every definition. In a cluster, the answer to a
+   * change can arrive after a later change by another node, which it must not undo.
+   */
+  #applyOwn(apply: () => unknown): void {
+    if (!this.sharing.isShared) apply();
   }
 
   #removeQueue(vhost: Vhost, name: string): void {
