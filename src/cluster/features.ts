@@ -16,9 +16,8 @@ const NODE_FEATURES = [
   'inspect',
   // A call and a service.
   'reclaim',
-  // A service, and the time of a call's arrival (`Ask.arrived`).
-  'arrived-calls',
   // Services between nodes.
+  'arrived-calls',
   'catalog.resume',
   'clock',
   'site.unwanted',

@@ -34,7 +34,6 @@ import type {
 } from './log-types.js';
 import type { Change, RegistryView } from './registry/types.js';
 import type { Inspection, InspectRequest } from './waiting-types.js';
-import type { Arrival } from './call-types.js';
 
 /** A second name for a channel. */
 export interface Alias {
@@ -80,7 +79,7 @@ export interface Broker {
   /** Whether the id is in the queue's dedup window, so that a send with it would be a duplicate. */
   remembers(channel: ChannelName, dedupId: string): boolean;
   /** Whether the token's lease is still valid. */
-  holds(token: LeaseToken & Arrival): boolean;
+  holds(token: LeaseToken): boolean;
   /** The first messages in one state, without leasing them. */
   peek(channel: ChannelName, max: number, options?: PeekOptions): Promise<readonly PeekedMessage[]>;
   /** A page of messages from anywhere in a queue, without changing them. */

@@ -3,7 +3,7 @@ import type { ChannelName } from './channel-name.js';
 import type { GroupLock } from './lock-types.js';
 import type { OutgoingMessage } from './message.js';
 import type { DispatchMode, LeaseToken, Receiver, SendResult, SettleReport } from './queue-types.js';
-import type { Arrival, Numbered } from './call-types.js';
+import type { Numbered } from './call-types.js';
 import type { LeaseEnd } from './lease-ends.js';
 
 /** The `delayedTo` of a parked message, and of its deliveries: the last millisecond of the year 9999. */
@@ -32,7 +32,7 @@ interface CommittedDelivery {
  * Changes that happen together or not at all, in one journal entry. All but `sends` must concern one partition; in a cluster, sends to
  * other partitions leave through its outbox.
  */
-export interface Commit extends Numbered, Arrival {
+export interface Commit extends Numbered {
   readonly settlements?: readonly CommittedSettlement[] | undefined;
   readonly sends?: readonly OutgoingMessage[] | undefined;
   /** Delayed messages to delete before they are due. */

@@ -1,6 +1,5 @@
 import type { ChannelName } from './channel-name.js';
 import type { Receiver } from './queue-types.js';
-import type { Arrival } from './call-types.js';
 
 /** The right to work on one message group: plain data, valid through every node. It ends with its acquirer's node. */
 export interface GroupLock {
@@ -50,11 +49,11 @@ export interface GroupLocks {
    * The lock ends `lockMs` from now, or at once for 0. Resolves with that time. When a lock expires, its messages return, and their
    * deliveries count.
    */
-  renew(lock: GroupLock & Arrival, lockMs: number): Promise<number>;
+  renew(lock: GroupLock, lockMs: number): Promise<number>;
   /** Ends the lock, if it is still held. Its messages return to their places, and their deliveries do not count. */
-  release(lock: GroupLock & Arrival): Promise<void>;
+  release(lock: GroupLock): Promise<void>;
   /** The bytes that `Commit.states` last stored for the group. They are durable, and outlive its messages and locks. */
-  stateOf(lock: GroupLock & Arrival): Promise<Uint8Array | undefined>;
+  stateOf(lock: GroupLock): Promise<Uint8Array | undefined>;
   /** The channels of groups, sorted. */
   list(request: GroupListRequest): Promise<readonly ChannelName[]>;
 }

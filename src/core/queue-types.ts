@@ -4,7 +4,7 @@ import type { BrokerError } from './errors.js';
 import type { GroupLock } from './lock-types.js';
 import type { GroupKeySettings, OutgoingMessage, StoredMessage } from './message.js';
 import type { ConsumerConnection } from './waiting-types.js';
-import type { Arrival, Numbered } from './call-types.js';
+import type { Numbered } from './call-types.js';
 import type { Nack } from './lease-ends.js';
 
 /** Why a message was dead-lettered. */
@@ -193,7 +193,7 @@ export interface Ack extends LeaseToken {
 }
 
 /** Background work does not combine `acks`, `needsValidAcks`, `onlyAsLeader` and `transfer` itself, but calls the kit's `move`. */
-export interface SendOptions extends Numbered, Arrival {
+export interface SendOptions extends Numbered {
   /** Create missing queues with default settings instead of rejecting their messages. */
   readonly createMissing?: boolean;
   /** If one message is rejected, all are, and nothing is stored. */
@@ -424,7 +424,7 @@ interface SettleDetails {
   readonly client?: string | undefined;
 }
 
-export interface SettleRequest extends Numbered, Arrival {
+export interface SettleRequest extends Numbered {
   readonly report?: SettleReport | undefined;
   readonly tokens: readonly LeaseToken[];
   readonly settlement: Settlement;

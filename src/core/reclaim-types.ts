@@ -3,7 +3,6 @@ import type { AcquiredLock } from './lock-types.js';
 import type { LeaseToken } from './queue-types.js';
 import type { NamedConsumer } from './waiting-types.js';
 import type { PlainCause } from './lease-ends.js';
-import type { Arrival } from './call-types.js';
 
 export type ReclaimedLock = AcquiredLock & NamedConsumer;
 
@@ -47,7 +46,7 @@ export interface NodeLeases {
   /** Whether the token names an endless lease that this node does not hold. After a crash, two nodes can have the same token. */
   isForeign(node: string, token: LeaseToken): boolean;
   /** During a take-over: whether the answer to a call on this lease may depend on a claim that has yet to come. */
-  awaitsClaim(token: LeaseToken, arrival: Arrival): boolean;
+  awaitsClaim(token: LeaseToken): boolean;
   /** Requeues the endless leases that nobody has reclaimed. */
   requeueRest(): void;
 }

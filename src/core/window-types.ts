@@ -1,4 +1,4 @@
-import type { Arrival, Numbered } from './call-types.js';
+import type { Numbered } from './call-types.js';
 import type { ChannelName } from './channel-name.js';
 import type { ConsumerConnection } from './waiting-types.js';
 import type { LeaseEnd } from './lease-ends.js';
@@ -89,8 +89,7 @@ export interface WindowRelease {
   readonly rest: { readonly upTo: number; readonly end: LeaseEnd } | undefined;
 }
 
-export interface WindowSettleRequest
-  extends WindowName, Numbered, Arrival, Pick<WindowLease, 'holder' | 'node'> {
+export interface WindowSettleRequest extends WindowName, Numbered, Pick<WindowLease, 'holder' | 'node'> {
   /** A list is in the order of its offsets. */
   readonly settlements: readonly WindowSettlement[] | WindowRelease;
 }

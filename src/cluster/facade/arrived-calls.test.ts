@@ -147,6 +147,10 @@ async function makeCalls(pause: Pause, kinds: LeaseCall['on']) {
   const answers = new Map<string, Promise<boolean | undefined>>();
   for (const one of cases) if (one.when === 'in time') answers.set(one.title, one.make());
   await pass(2_000);
+  if (pause === 'none')
+    for (const { when, name, held } of cases)
+      if (when === 'late')
+        await expect.poll(() => stateOf(other.broker, name, held), PATIENTLY).toMatch(/1 ready|, ready/);
   for (const one of cases) if (one.when === 'late') answers.set(one.title, one.make());
   await pass(1_000);
   await end();
@@ -173,16 +177,36 @@ describe('a call on a lease', () => {
   });
 
   it.each([
-    // A new leader starts the leases of a window again, so no call on them is late.
+    // A new leader starts the leases of a window again, so they do not end when the others do.
     ['a crash', ['message', 'lock']],
     ['a stop', ['message', 'lock']],
     ['a node lease in doubt', ALL],
     ['a broken link', ALL],
-  ] as const)('has the same answer and effect if it waits because of %s', async (pause, kinds) => {
-    const expected = await (await makeCalls('none', kinds)).read();
+  ] as const)('is accepted if its lease ends during %s', async (pause, kinds) => {
+    const prompt = await (await makeCalls('none', kinds)).read();
+    // The pause may have made a client late, and nobody else has had its message.
+    const expected = Object.fromEntries(
+      Object.keys(prompt).map((title) => [title, prompt[title.replace(/late$/, 'in time')]]),
+    );
     const { read } = await makeCalls(pause, kinds);
     await expect.poll(read, PATIENTLY).toEqual(expected);
   });
+});
+
+it('accepts an acknowledgement after the deadline while an extension waits on another node', async () => {
+  const { gateway, leader, other, pass } = await start();
+  const { token } = await hold(gateway, 'jobs', 'message');
+  await pass(LEASE_MS - 1_000);
+  const waited = deferred<undefined>();
+  const extension = gateway.node.placement.leaseCalls.run(token.channel, async () => {
+    await waited.promise;
+    await gateway.broker.settle({ tokens: [token], settlement: { kind: 'extend', leaseMs: LEASE_MS } });
+  });
+  await pass(2_000);
+  expect(await other.broker.settle({ tokens: [token], settlement: ACK })).toEqual({ refused: [] });
+  waited.resolve(undefined);
+  await extension;
+  expect(leader.node.own.get(1)!.broker.queueStats(token.channel)).toMatchObject({ ready: 0, inFlight: 0 });
 });
 
 describe('a settlement through another node than the one that has delivered its message', () => {
@@ -289,25 +313,17 @@ describe('a lease that is due', () => {
     await expect.poll(() => readyAt(leader), PATIENTLY).toBe(1);
   });
 
-  it('neither asks a node of 0.7.0, nor tells it when a call has arrived', async () => {
-    const { cluster, successor, gateway, leader, other, pass } = await start();
+  it('does not ask a node of 0.7.0', async () => {
+    const { successor, gateway, leader, other, pass } = await start();
     for (const old of [successor, other])
       old.announce = (about) => ({
         ...about,
         features: String(withFeatures(about)['features']).replace(' arrived-calls', ''),
       });
-    const { token } = await hold(gateway, 'settled', 'message');
     await hold(gateway, channel, 'message');
     const asked = vi.spyOn(other.node.broker.arrived, 'answeredIn');
     await pass(LEASE_MS);
     await expect.poll(() => readyAt(leader), PATIENTLY).toBe(1);
     expect(asked).not.toHaveBeenCalled();
-    successor.node.takePartitions();
-    await leader.stop();
-    await vi.waitUntil(() => successor.node.own.get(1)?.isTakingOver === false, PATIENTLY);
-    await cluster.arrived();
-    const settle = vi.spyOn(successor.node.own.get(1)!, 'settle');
-    await gateway.broker.settle({ tokens: [token], settlement: ACK });
-    expect(settle.mock.calls.map(([{ arrivedAt }]) => arrivedAt)).toEqual([undefined]);
   });
 });

@@ -1,4 +1,3 @@
-import type { Arrival } from '../../core/call-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { LeaseCalls } from '../../core/ports/lease-calls.js';
 import type { CatalogAccess } from '../catalog/catalog-access.js';
@@ -24,7 +23,7 @@ interface OpenCall extends LeaseScope {
   readonly answer: Promise<unknown>;
 }
 
-/** Dates the calls on leases that reach this node, and keeps them until they are answered. See `LeaseCalls`. */
+/** Keeps the calls on leases that reach this node until they are answered. See `LeaseCalls`. */
 export class ArrivedCalls implements LeaseCalls {
   readonly #parts: ArrivedCallsParts;
   readonly #open = new Set<OpenCall>();
@@ -39,20 +38,15 @@ export class ArrivedCalls implements LeaseCalls {
     return this.#pauses.pausedSince !== undefined;
   }
 
-  /** A request that is read just after a pause may have waited in its socket or its connector since the pause began. */
-  arrival(): { readonly arrivedAt: number } {
-    return { arrivedAt: this.#pauses.readsBacklogSince ?? this.#parts.messageClock.now() };
+  run<T>(queue: ChannelName, call: () => Promise<T>): Promise<T> {
+    return this.runIn({ kind: 'queue', of: [{ channel: queue }] }, call);
   }
 
-  run<T>(queue: ChannelName, call: (arrival: Arrival) => Promise<T>, arrival: Arrival = {}): Promise<T> {
-    return this.runIn({ kind: 'queue', of: [{ channel: queue }] }, arrival, call);
-  }
-
-  /** A call that has come from another node, or has taken earlier steps, keeps its `arrivedAt`. */
-  runIn<T>({ kind, of }: LeaseScope, given: Arrival, call: (arrival: Arrival) => Promise<T>): Promise<T> {
-    const arrival = given.arrivedAt === undefined ? this.arrival() : { arrivedAt: given.arrivedAt };
-    const answer = call(arrival);
-    const open = { kind, of, arrivedAt: arrival.arrivedAt, answer };
+  runIn<T>({ kind, of }: LeaseScope, call: () => Promise<T>): Promise<T> {
+    // A request that is read just after a pause may have waited in its socket or its connector since the pause began.
+    const arrivedAt = this.#pauses.readsBacklogSince ?? this.#parts.messageClock.now();
+    const answer = call();
+    const open = { kind, of, arrivedAt, answer };
     const close = (): void => void this.#open.delete(open);
     this.#open.add(open);
     answer.then(close, close);
@@ -60,7 +54,7 @@ export class ArrivedCalls implements LeaseCalls {
   }
 
   deferExpiry(log: ChannelName, work: Promise<unknown>): void {
-    void this.runIn({ kind: 'log', of: [{ channel: log }] }, {}, () => work);
+    void this.runIn({ kind: 'log', of: [{ channel: log }] }, () => work);
   }
 
   answered(queue: ChannelName): Promise<void> | undefined {

@@ -93,12 +93,9 @@ function sendAtomically(
   return sent.then(async (outcomes) => {
     const wasRefused = options.allOrNothing === true && outcomes.some(({ ok }) => !ok);
     if (!wasRefused)
-      await settle(dispatcher, {
-        tokens: others,
-        settlement: { kind: 'ack' },
-        durable: true,
-        arrivedAt: options.arrivedAt,
-      }).catch((caught: unknown) => Promise.reject(asUnknown(caught)));
+      await settle(dispatcher, { tokens: others, settlement: { kind: 'ack' }, durable: true }).catch(
+        (caught: unknown) => Promise.reject(asUnknown(caught)),
+      );
     return outcomes;
   });
 }

@@ -5,7 +5,6 @@ import { callBatches, routedBatches, type BatchMethod } from '../partitions/rout
 import { LOGS, numbered, repeatable } from './batches.js';
 import type { Dispatcher, Scope } from './dispatcher.js';
 import type { ArrivedCalls } from './arrived-calls.js';
-import type { Arrival } from '../../core/call-types.js';
 
 const SCOPES: Partial<Record<BatchMethod, Scope>> = {
   append: numbered(LOGS),
@@ -30,9 +29,7 @@ export function clusterBatches(
   return routedBatches(
     (method, request) =>
       method === 'settle'
-        ? arrived.runIn({ kind: 'log', of: [request] }, request as Arrival, (arrival) =>
-            route(method, { ...request, ...arrival }),
-          )
+        ? arrived.runIn({ kind: 'log', of: [request] }, () => route(method, request))
         : route(method, request),
     (request) => access.pass(() => waitInAny(dispatcher, request), { signal: request.signal }),
   );

@@ -42,11 +42,10 @@ import { TrackedLocks } from '../partitions/tracked-locks.js';
 import { Holdings } from './holdings.js';
 import { ClusterConsumers } from './cluster-consumers.js';
 import type { Coordinator } from '../contract.js';
-import type { AcquiredLock, AcquireRequest, GroupLock, GroupLocks } from '../../core/lock-types.js';
+import type { AcquiredLock, AcquireRequest, GroupLocks } from '../../core/lock-types.js';
 import { whileStopping } from '../../core/lease-ends.js';
 import type { Log } from '../../base/log.js';
 import { ArrivedCalls } from './arrived-calls.js';
-import type { Arrival } from '../../core/call-types.js';
 
 /** The scopes of the calls that do not merely read a queue for a client. */
 const SCOPES: Partial<Record<ChannelCallName, Scope>> = {
@@ -148,15 +147,12 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
 
   /** Returns a plain object, because the layers above copy its methods. */
   #withArrivals(locks: GroupLocks): GroupLocks {
-    const run = <T>(
-      lock: GroupLock & Arrival,
-      call: (dated: GroupLock & Arrival) => Promise<T>,
-    ): Promise<T> => this.arrived.run(lock.queue, (arrival) => call({ ...lock, ...arrival }), lock);
+    const { arrived } = this;
     return {
       acquire: (request) => locks.acquire(request),
-      renew: (lock, lockMs) => run(lock, (dated) => locks.renew(dated, lockMs)),
-      release: (lock) => run(lock, (dated) => locks.release(dated)),
-      stateOf: (lock) => run(lock, (dated) => locks.stateOf(dated)),
+      renew: (lock, lockMs) => arrived.run(lock.queue, () => locks.renew(lock, lockMs)),
+      release: (lock) => arrived.run(lock.queue, () => locks.release(lock)),
+      stateOf: (lock) => arrived.run(lock.queue, () => locks.stateOf(lock)),
       list: (request) => locks.list(request),
     };
   }
@@ -192,8 +188,8 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     if (this.#isDraining) return Promise.reject(shuttingDown());
     const { acks, allOrNothing } = options;
     if (acks === undefined) return this.#access.pass(() => send(this.#dispatcher, messages, options));
-    const sent = this.arrived.runIn({ kind: 'queue', of: acks }, options, (arrival) =>
-      this.#access.pass(() => send(this.#dispatcher, messages, { ...options, ...arrival })),
+    const sent = this.arrived.runIn({ kind: 'queue', of: acks }, () =>
+      this.#access.pass(() => send(this.#dispatcher, messages, options)),
     );
     return this.holdings.ending(sent, (all) =>
       allOrNothing !== true || all.every(({ ok }) => ok) ? acks : [],
@@ -269,16 +265,16 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
         : asked;
     // Its caller may be gone, and a lease without a deadline would never end.
     const waitMs = request.settlement.kind === 'extend' ? undefined : Infinity;
-    const answer = this.arrived.runIn({ kind: 'queue', of: request.tokens }, request, ({ arrivedAt }) =>
-      this.#access.pass(() => settle(this.#dispatcher, { ...request, arrivedAt }), { waitMs }),
+    const answer = this.arrived.runIn({ kind: 'queue', of: request.tokens }, () =>
+      this.#access.pass(() => settle(this.#dispatcher, request), { waitMs }),
     );
     return this.holdings.settling(request, answer);
   }
 
   async commit(commit: Commit): Promise<CommitResult> {
     if (this.#isDraining && (commit.sends?.length ?? 0) > 0) throw shuttingDown();
-    const answer = this.arrived.runIn({ kind: 'queue', of: ownChannelsOf(commit) }, commit, (arrival) =>
-      this.#access.pass(() => commitInPartition(this.#dispatcher, this.#catalog, { ...commit, ...arrival })),
+    const answer = this.arrived.runIn({ kind: 'queue', of: ownChannelsOf(commit) }, () =>
+      this.#access.pass(() => commitInPartition(this.#dispatcher, this.#catalog, commit)),
     );
     return this.holdings.ending(answer, () => commit.settlements?.map(({ token }) => token) ?? []);
   }
@@ -300,7 +296,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     return this.#localBrokerOf('queue', channel).remembers(channel, dedupId);
   }
 
-  holds(token: queues.LeaseToken & Arrival): boolean {
+  holds(token: queues.LeaseToken): boolean {
     return this.#localBrokerOf('queue', token.channel).holds(token);
   }
 

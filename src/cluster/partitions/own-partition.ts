@@ -222,9 +222,14 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
 
   /** Nobody waits for the outcome, so a message whose settlement is refused, as by a missing target, must not stay in flight. */
   #settleAgain(request: queues.SettleRequest): Promise<unknown> {
-    return this.settle(request).catch((caught: unknown) => {
+    // It is part of a claim, so it must not wait for the take-over.
+    const settle = (one: queues.SettleRequest): Promise<unknown> =>
+      this.#hasEnded
+        ? Promise.reject(new NotHere())
+        : once(this, one.call, RESULTS.settle, () => this.#settle(one));
+    return settle(request).catch((caught: unknown) => {
       if (isOutage(caught)) throw caught;
-      return this.settle({ tokens: request.tokens, settlement: requeue('interrupted') });
+      return settle({ tokens: request.tokens, settlement: requeue('interrupted') });
     });
   }
 
@@ -311,7 +316,7 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
   settle(request: queues.SettleRequest): Promise<queues.SettleResult> {
     if (this.#hasEnded) return Promise.reject(new NotHere());
     return once(this, request.call, RESULTS.settle, () =>
-      this.#takeOver.passSettlement(request, () => this.#settle(request)),
+      this.#takeOver.passSettlement(request.tokens, () => this.#settle(request)),
     );
   }
 

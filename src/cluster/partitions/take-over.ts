@@ -1,7 +1,7 @@
 import type { NodeLeases } from '../../core/reclaim-types.js';
 import { HeldCalls, type Patience } from '../held-calls.js';
 import { NotHere, type ConsumerPlace } from './partition.js';
-import type { SettleRequest } from '../../core/queue-types.js';
+import type { LeaseToken } from '../../core/queue-types.js';
 
 /** Added to the Unix time at which a standby consumer began, so that it comes after all active ones. */
 const STANDBY_RANK = 2 ** 50;
@@ -45,15 +45,11 @@ export class TakeOver {
     return this.#held.hold(call, { rank: place.since + (place.wasActive ? 0 : STANDBY_RANK) });
   }
 
-  /**
-   * A settlement waits only if a claim could change its answer, or behind one that waits. Settlements are released first, in the order in
-   * which they reached their nodes. Those that a claim repeats have no time of arrival, and never wait.
-   */
-  passSettlement<T>(request: SettleRequest, settle: () => Promise<T>): Promise<T> {
-    const { tokens, arrivedAt } = request;
-    if (this.#isOver || arrivedAt === undefined) return settle();
-    this.#holdsSettlements ||= tokens.some((token) => this.#leases.awaitsClaim(token, request));
-    return this.#holdsSettlements ? this.#held.hold(settle, { rank: arrivedAt - STANDBY_RANK }) : settle();
+  /** A client's settlement waits only if a claim could change its answer, or behind one that waits. Settlements are released first. */
+  passSettlement<T>(tokens: readonly LeaseToken[], settle: () => Promise<T>): Promise<T> {
+    if (this.#isOver) return settle();
+    this.#holdsSettlements ||= tokens.some((token) => this.#leases.awaitsClaim(token));
+    return this.#holdsSettlements ? this.#held.hold(settle, { rank: -STANDBY_RANK }) : settle();
   }
 
   /** The leadership has ended. What was not reclaimed stays in flight for the next leader. */

@@ -12,10 +12,9 @@ import type { SessionListener } from './link.js';
 import type { Links } from './links.js';
 import { Ask, SessionWriter, PARTITION_SERVICE, Tell, UNANSWERED, type WriteBody } from './protocol.js';
 import { ACK, writeCallNumber, writeSettle } from './request-codec.js';
-import { NamesIn, readError, writeNumber } from './values.js';
-import type { Arrival, Numbered } from '../../core/call-types.js';
+import { NamesIn, readError } from './values.js';
+import type { CallNumber } from '../../core/call-types.js';
 import { requeue } from '../../core/lease-ends.js';
-import { announces } from '../features.js';
 
 export type AnswerReader<T> = (r: ByteReader, reading: Reading) => T;
 
@@ -53,7 +52,6 @@ export class Attachment implements SessionListener, Reading {
   readonly attached = deferred<undefined>();
   readonly ended = deferred<undefined>();
   readonly #log: Log;
-  readonly #takesArrivals: boolean;
   readonly #calls = new NumberMap<Call>();
   #lastId = UNANSWERED;
   #isEnded = false;
@@ -62,7 +60,6 @@ export class Attachment implements SessionListener, Reading {
     this.translators = translators;
     this.received = received;
     this.#log = links.log;
-    this.#takesArrivals = announces(member, 'arrived-calls');
     this.out = new SessionWriter(links.open(member, PARTITION_SERVICE, (w) => w.varint(partition), this));
   }
 
@@ -79,29 +76,12 @@ export class Attachment implements SessionListener, Reading {
     return ++this.#lastId;
   }
 
-  /** A call's arrival, as far as this leader reads it. */
-  arrivalOf({ arrivedAt }: Arrival): Arrival {
-    return this.#takesArrivals && arrivedAt !== undefined ? { arrivedAt } : {};
-  }
-
   /** Sends a call. `read` runs as soon as the answer arrives, before any later message of the session is read. */
-  call<T>(
-    kind: number,
-    write: WriteBody,
-    read: AnswerReader<T>,
-    request: Numbered & Arrival = {},
-  ): Promise<T> {
+  call<T>(kind: number, write: WriteBody, read: AnswerReader<T>, number?: CallNumber): Promise<T> {
     if (this.#isEnded) return Promise.reject(new NotHere());
     const id = ++this.#lastId;
     try {
-      const { call: number } = request;
-      const { arrivedAt } = this.arrivalOf(request);
-      const inner = number === undefined ? kind : Ask.numbered;
-      const w = this.out.begin(arrivedAt === undefined ? inner : Ask.arrived, id);
-      if (arrivedAt !== undefined) {
-        writeNumber(w, arrivedAt);
-        w.u8(inner);
-      }
+      const w = this.out.begin(number === undefined ? kind : Ask.numbered, id);
       if (number !== undefined) {
         writeCallNumber(w, this.out.names, number);
         w.u8(kind);

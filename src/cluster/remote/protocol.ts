@@ -41,8 +41,6 @@ export const Ask = {
   reclaim: 25,
   /** A `CallNumber`, followed by the kind and the payload of a call. */
   numbered: 26,
-  /** With the feature `arrived-calls`: `Arrival.arrivedAt`, followed by the kind and the payload of a call, which may be `numbered`. */
-  arrived: 27,
 } as const;
 
 /** Whether a message of this kind is answered. */

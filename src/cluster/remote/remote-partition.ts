@@ -2,7 +2,7 @@ import type { BatchLogs } from '../../core/batch-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Commit, CommitResult } from '../../core/commit-types.js';
 import { BrokerError } from '../../core/errors.js';
-import type { GroupLock, GroupLocks, AcquiredLock } from '../../core/lock-types.js';
+import type { GroupLocks, AcquiredLock } from '../../core/lock-types.js';
 import type { AppendOptions, AppendResult, LogSubscription, SubscribeRequest } from '../../core/log-types.js';
 import type { OutgoingMessage } from '../../core/message.js';
 import type {
@@ -35,7 +35,7 @@ import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
 import { CALLS, type LockCall } from './calls.js';
 import { ask, untilAborted, type RemoteCall } from './remote-call.js';
 import { routedBatches } from '../partitions/routed-batches.js';
-import type { Arrival, Numbered } from '../../core/call-types.js';
+import type { CallNumber } from '../../core/call-types.js';
 import { ACQUIRE_REQUEST, GROUP_LIST_REQUEST } from './fields/queue-requests.js';
 import { sentFields } from './fields/table.js';
 
@@ -84,7 +84,7 @@ class RemotePartition extends ChannelCalls implements Partition {
         options.transfer,
       );
     };
-    return this.#store(Ask.send, write, readOutcomes, options);
+    return this.#store(Ask.send, write, readOutcomes, options.call);
   }
 
   receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
@@ -102,7 +102,7 @@ class RemotePartition extends ChannelCalls implements Partition {
       Ask.settle,
       (w, names) => writeSettle(w, names, request),
       readSettled,
-      request,
+      request.call,
     );
   }
 
@@ -127,7 +127,7 @@ class RemotePartition extends ChannelCalls implements Partition {
 
   async commit(commit: Commit): Promise<CommitResult> {
     const write: WriteBody = (w, names) => writeCommit(w, names, commit);
-    const sent = await this.#store(Ask.commit, write, readOutcomes, commit);
+    const sent = await this.#store(Ask.commit, write, readOutcomes, commit.call);
     return { sent: sent as SendResult[] };
   }
 
@@ -142,7 +142,7 @@ class RemotePartition extends ChannelCalls implements Partition {
       w.u8(options?.createMissing === true ? 1 : 0);
       writeProvenance(w, events);
     };
-    return this.#store(Ask.append, write, readAppended, options);
+    return this.#store(Ask.append, write, readAppended, options?.call);
   }
 
   subscribe(request: SubscribeRequest): LogSubscription {
@@ -161,10 +161,10 @@ class RemotePartition extends ChannelCalls implements Partition {
     );
   }
 
-  #store<T>(kind: number, write: WriteBody, read: AnswerReader<T>, request?: Numbered & Arrival): Promise<T> {
+  #store<T>(kind: number, write: WriteBody, read: AnswerReader<T>, number?: CallNumber): Promise<T> {
     const attachment = this.#attachment;
     if (attachment.isEnded || !attachment.out.session.isFull)
-      return attachment.call(kind, write, read, request);
+      return attachment.call(kind, write, read, number);
     return Promise.reject(
       new BrokerError(
         'unavailable',
@@ -179,8 +179,7 @@ function remoteBatches(attachment: Attachment): BatchLogs {
     async (method, request) => {
       if (method === 'append' && !attachment.isEnded && attachment.out.session.isFull)
         throw new BrokerError('unavailable', "The link to the leader of the log's partition is overloaded");
-      const { arrivedAt, ...rest } = request as typeof request & Arrival;
-      return ask(attachment, CALLS.batches, [method, { ...rest, ...attachment.arrivalOf({ arrivedAt }) }]);
+      return ask(attachment, CALLS.batches, [method, request]);
     },
     async ({ signal, ...request }) => {
       await untilAborted(attachment, signal, () => ask(attachment, CALLS.batches, ['wait', request]));
@@ -190,10 +189,6 @@ function remoteBatches(attachment: Attachment): BatchLogs {
 
 function remoteLocks(attachment: Attachment): GroupLocks {
   const call = <T>(request: LockCall): Promise<T> => ask(attachment, CALLS.groupLocks, request) as Promise<T>;
-  const dated = (lock: GroupLock & Arrival): GroupLock => ({
-    ...plainLock(lock),
-    ...attachment.arrivalOf(lock),
-  });
   return {
     acquire(request) {
       const start = (): Promise<AcquiredLock | undefined> =>
@@ -206,9 +201,9 @@ function remoteLocks(attachment: Attachment): GroupLocks {
         (lock) => lock && call(['release', plainLock(lock)]),
       );
     },
-    renew: (lock, lockMs) => call(['renew', dated(lock), lockMs]),
-    release: (lock) => call(['release', dated(lock)]),
-    stateOf: (lock) => call(['stateOf', dated(lock)]),
+    renew: (lock, lockMs) => call(['renew', plainLock(lock), lockMs]),
+    release: (lock) => call(['release', plainLock(lock)]),
+    stateOf: (lock) => call(['stateOf', plainLock(lock)]),
     list: (request) => call(['list', sentFields(GROUP_LIST_REQUEST, request)]),
   };
 }

@@ -26,7 +26,7 @@ import { NamesIn, readNumber, readValue, writeError, writeValue, type NamesOut }
 import { readProvenance, readTransfer } from './provenance-codec.js';
 import { CALLS } from './calls.js';
 import type { RemoteCall } from './remote-call.js';
-import type { Arrival, Numbered } from '../../core/call-types.js';
+import type { CallNumber } from '../../core/call-types.js';
 import type { LeaseHolder } from '../../core/reclaim-types.js';
 import type { Patience } from '../held-calls.js';
 import { requeue } from '../../core/lease-ends.js';
@@ -114,10 +114,8 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     }
     if (id !== UNANSWERED) this.#lastCall = id;
     try {
-      const arrivedAt = kind === Ask.arrived ? readNumber(r) : undefined;
-      const inner = arrivedAt === undefined ? kind : r.u8();
-      const call = inner === Ask.numbered ? readCallNumber(r, this.#names) : undefined;
-      this.#call(call === undefined ? inner : r.u8(), id, r, { call, arrivedAt });
+      const call = kind === Ask.numbered ? readCallNumber(r, this.#names) : undefined;
+      this.#call(call === undefined ? kind : r.u8(), id, r, call);
     } catch (caught) {
       // The unread rest of the message may define names, so later messages cannot be decoded. Throwing aborts the link.
       if (!r.done) throw caught;
@@ -178,17 +176,17 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     this.#answer(UNANSWERED, settled, answers.writeSettled);
   }
 
-  #call(kind: number, id: number, r: ByteReader, { call, arrivedAt }: Numbered & Arrival): void {
+  #call(kind: number, id: number, r: ByteReader, call: CallNumber | undefined): void {
     const { partition } = this;
     switch (kind) {
       case Ask.send:
-        this.#answer(id, this.#send(r, { call, arrivedAt }), answers.writeOutcomes);
+        this.#answer(id, this.#send(r, call), answers.writeOutcomes);
         return;
       case Ask.receive:
         this.#receive(id, r);
         return;
       case Ask.settle: {
-        const request = this.#withoutForeign({ ...readSettle(r, this.#names), call, arrivedAt });
+        const request = this.#withoutForeign({ ...readSettle(r, this.#names), call });
         this.#answer(id, partition.settle(request), answers.writeSettled);
         return;
       }
@@ -212,7 +210,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
       case Ask.commit: {
         const commit = readCommit(r, this.#names);
         const settlements = commit.settlements?.map((one) => ({ ...one, token: this.#ownToken(one.token) }));
-        const committed = this.#store(() => partition.commit({ ...commit, settlements, call, arrivedAt }));
+        const committed = this.#store(() => partition.commit({ ...commit, settlements, call }));
         this.#answer(id, committed, (w, { sent }, names) => answers.writeOutcomes(w, sent, names));
         return;
       }
@@ -300,15 +298,13 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     else this.#awayTimer = this.clock.after(AWAY_POLL_MS, () => this.#awaitReturn(leftMs - AWAY_POLL_MS));
   }
 
-  #send(r: ByteReader, { call, arrivedAt }: Numbered & Arrival): Promise<readonly SendOutcome[]> {
+  #send(r: ByteReader, call: CallNumber | undefined): Promise<readonly SendOutcome[]> {
     const messages = readMessages(r, this.#names);
     const options = readSendOptions(r, this.#names);
     readProvenance(r, options.append === undefined ? messages : [...messages, ...options.append]);
     const transfer = readTransfer(r);
     const acks = options.acks && { acks: options.acks.map((token) => this.#ownToken(token)) };
-    return this.#store(() =>
-      this.partition.send(messages, { ...options, ...acks, transfer, call, arrivedAt }),
-    );
+    return this.#store(() => this.partition.send(messages, { ...options, ...acks, transfer, call }));
   }
 
   #receive(id: number, r: ByteReader): void {

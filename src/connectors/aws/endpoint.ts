@@ -35,7 +35,6 @@ import { FormRequest, replyQueryError } from './requests/protocols/query.js';
 import type { EndpointContext } from './requests/context.js';
 import { QuotaExceeded, type Quotas } from '../kit/quotas/quota.js';
 import type { Call } from './shared/calls/operation.js';
-import type { Arrival } from '../../core/call-types.js';
 
 const SMALL_BODY_BYTES_MAX = 16 * 1024;
 /** The number of digits in the last part of a UUID. */
@@ -104,20 +103,19 @@ export class AwsEndpoint implements CallHost {
 
   handle(exchange: Exchange): Promise<void> {
     const behind = this.#services.placement.current();
-    if (behind === undefined) return this.#serve(exchange, undefined);
-    const arrival = this.#services.placement.leaseCalls.arrival();
+    if (behind === undefined) return this.#serve(exchange);
     return behind.then(
-      () => this.#serve(exchange, arrival),
+      () => this.#serve(exchange),
       (error: unknown) => this.#refuse(exchange, toAwsError(serviceToRefuse(exchange), error)),
     );
   }
 
-  #serve(exchange: Exchange, arrival: Arrival | undefined): Promise<void> {
-    return isReservedPath(exchange.url) ? this.#reserved(exchange) : this.#run(exchange, arrival);
+  #serve(exchange: Exchange): Promise<void> {
+    return isReservedPath(exchange.url) ? this.#reserved(exchange) : this.#run(exchange);
   }
 
   /** The pipeline of every operation. An `await` costs a microtask, so a step that has nothing to wait for skips it. */
-  async #run(exchange: Exchange, arrival: Arrival | undefined): Promise<void> {
+  async #run(exchange: Exchange): Promise<void> {
     const slice = this.#sliceOf(exchange);
     await this.#lockstep.gathered();
     if (isLarge(exchange) && slice.mustQueue()) await slice.next();
@@ -136,7 +134,6 @@ export class AwsEndpoint implements CallHost {
       if (slice.mustQueue()) await slice.next();
       const { service, routedAs, operation } = invocation;
       const call = invocation.authorize();
-      call.arrivedAt = arrival?.arrivedAt;
       const { quotas } = this.#services.clients;
       if (quotas !== undefined) await awaitQuota(quotas, exchange, operation.name, call);
       const runHere = async (): Promise<void> => {

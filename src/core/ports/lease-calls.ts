@@ -1,4 +1,3 @@
-import type { Arrival } from '../call-types.js';
 import type { ChannelName } from '../channel-name.js';
 
 /**
@@ -7,10 +6,8 @@ import type { ChannelName } from '../channel-name.js';
  * its own. See docs/adr/0101.
  */
 export interface LeaseCalls {
-  /** The arrival of a request that the connector has just read. */
-  arrival(): Arrival;
-  /** Runs a client's call on a queue's leases. `call` must pass the arrival on to the broker. */
-  run<T>(queue: ChannelName, call: (arrival: Arrival) => Promise<T>, arrival?: Arrival): Promise<T>;
+  /** Runs a client's call on a queue's leases. */
+  run<T>(queue: ChannelName, call: () => Promise<T>): Promise<T>;
   /** Keeps a log's leader from ending leases until `work` has settled. */
   deferExpiry(log: ChannelName, work: Promise<unknown>): void;
   /** Resolves when the calls on a queue's partition that have arrived so far are answered. Undefined if there is none. Never rejects. */
@@ -19,12 +16,9 @@ export interface LeaseCalls {
   readonly isCatchingUp: boolean;
 }
 
-const NOW: Arrival = {};
-
 /** Without partitions, every call takes effect when it arrives. */
 export const IMMEDIATE_CALLS: LeaseCalls = {
-  arrival: () => NOW,
-  run: (_queue, call) => call(NOW),
+  run: (_queue, call) => call(),
   deferExpiry: () => undefined,
   answered: () => undefined,
   isCatchingUp: false,

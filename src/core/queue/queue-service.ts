@@ -63,7 +63,6 @@ import { isLimited } from './state/bounds.js';
 import { losslessLoad } from './state/room.js';
 import { HeldLeases } from './settle/held-leases.js';
 import { OverdueLeases } from './settle/overdue-leases.js';
-import type { Arrival } from '../call-types.js';
 
 /** Up to this many members, scanning them is faster than defining a lazy getter. */
 const EAGER_MEMBERS_MAX = 32;
@@ -116,7 +115,7 @@ export class QueueService {
     this.executor = executor;
     const dispatcher = new Dispatcher(core, { channels, bodies, effects, deadLetters });
     this.dispatcher = dispatcher;
-    this.#enqueuer = new Enqueuer(core, { channels, deadLetters, admission, dispatcher, executor, overdue });
+    this.#enqueuer = new Enqueuer(core, { channels, deadLetters, admission, dispatcher, executor });
     this.#lapsed = lapsed;
     const serveDirty = (): void => dispatcher.serveDirty();
     this.browser = new Browser(core, { channels, bodies, effects, mover, deadLetters, serveDirty });
@@ -132,7 +131,7 @@ export class QueueService {
     });
     this.#settlements = new Settlements(core, { effects, deadLetters, mover, lapsed, returns, overdue });
     this.#unanswered = new UnansweredSettlements(core, {
-      slotOf: (token) => this.#settlements.slotOf(token, {}),
+      slotOf: (token) => this.#settlements.slotOf(token),
       settle: (request) => this.settle(request),
     });
     const shared = { channels, bodies, effects, deadLetters, serveDirty, waits: new LockWaits(core) };
@@ -321,8 +320,8 @@ export class QueueService {
     return this.channels.find(name)?.groupedQueue ?? this.channels.resolve(name);
   }
 
-  holds(token: LeaseToken & Arrival): boolean {
-    return this.#settlements.slotOf(token, token) >= 0;
+  holds(token: LeaseToken): boolean {
+    return this.#settlements.slotOf(token) >= 0;
   }
 
   async peek(name: ChannelName, max: number, options: PeekOptions = {}): Promise<readonly PeekedMessage[]> {

@@ -7,8 +7,6 @@ export interface CallMetadata {
   readonly peerName?: string | undefined;
   /** The call stands for a message of another protocol, which has counted it for its user's quota. */
   readonly isCounted?: boolean;
-  /** In a cluster, for a call on leases that has waited or was forwarded: when it reached its first node, in Unix ms. */
-  readonly arrivedAt?: number | undefined;
   /** Describes the connection, once for all its calls. */
   connection?(): ConsumerConnection | undefined;
   /** The first value of a field, by its name in lower case. */

@@ -2,7 +2,6 @@
 // compile until it has a case here.
 import type { BatchLogs } from '../../../src/core/batch-types.js';
 import type { Broker } from '../../../src/core/broker-api.js';
-import type { Arrival } from '../../../src/core/call-types.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import type { CommittedOutcome } from '../../../src/core/commit-types.js';
 import { BrokerError } from '../../../src/core/errors.js';
@@ -30,12 +29,14 @@ export interface LeaseCall {
   make(broker: Broker, held: Held): Promise<boolean | undefined>;
 }
 
-/** The methods that have an `Arrival` in an argument. */
-type Dated<T> = {
+/** The methods with an argument that names leases. */
+type OnLeases<T> = {
   [K in keyof T]-?: T[K] extends (first: infer A, second: infer B) => unknown
-    ? keyof Arrival extends keyof NonNullable<A> | keyof NonNullable<B>
-      ? K
-      : never
+    ? [Extract<keyof NonNullable<A> | keyof NonNullable<B>, 'tokens' | 'acks' | 'settlements'>] extends [
+        never,
+      ]
+      ? never
+      : K
     : never;
 }[keyof T];
 
@@ -110,14 +111,13 @@ const OF_BROKER = {
     ),
   } satisfies Record<CommittedOutcome['outcome'] | 'state', LeaseCall>,
   send: { 'with acks': sendWithAck(false), 'with acks that must be valid': sendWithAck(true) },
-  // `holds` only reads, and only on the leader.
-} satisfies Record<Exclude<Dated<Broker>, 'holds'>, unknown>;
+} satisfies Record<OnLeases<Broker>, unknown>;
 
 const OF_LOCKS = {
   renew: onLock(({ groupLocks }, lock) => unlessLost(groupLocks.renew(lock, RENEWAL_MS))),
   release: onLock(({ groupLocks }, lock) => groupLocks.release(lock).then(() => undefined)),
   stateOf: onLock(({ groupLocks }, lock) => unlessLost(groupLocks.stateOf(lock))),
-} satisfies Record<Exclude<keyof GroupLocks, 'acquire' | 'list'> | Dated<GroupLocks>, LeaseCall>;
+} satisfies Record<Exclude<keyof GroupLocks, 'acquire' | 'list'>, LeaseCall>;
 
 const OF_BATCHES = {
   settle: {
@@ -128,7 +128,7 @@ const OF_BATCHES = {
     renew: inWindow('renew'),
     interrupt: inWindow('interrupt'),
   } satisfies Record<WindowOutcome, LeaseCall>,
-} satisfies Record<Dated<BatchLogs>, unknown>;
+} satisfies Record<OnLeases<BatchLogs>, unknown>;
 
 export const LEASE_CALLS: readonly (readonly [name: string, call: LeaseCall])[] = Object.entries<
   Record<string, LeaseCall>

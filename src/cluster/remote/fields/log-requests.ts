@@ -2,8 +2,7 @@
 import type { BatchReadRequest, BatchWaitRequest } from '../../../core/batch-types.js';
 import type { AppendOptions, LogReadRequest, SubscribeRequest } from '../../../core/log-types.js';
 import type { WindowLeaseRequest, WindowSettleRequest } from '../../../core/window-types.js';
-import type { NodeFeature } from '../../features.js';
-import { local, SENT, sentSince, sentWith, type FieldTable } from './table.js';
+import { local, SENT, sentSince, type FieldTable } from './table.js';
 
 export const APPEND_OPTIONS = {
   createMissing: SENT,
@@ -70,5 +69,4 @@ export const WINDOW_SETTLE_REQUEST = {
   node: SENT,
   settlements: SENT,
   call: SENT,
-  arrivedAt: sentWith('arrived-calls' satisfies NodeFeature, '0.8.0'),
 } satisfies FieldTable<WindowSettleRequest>;

@@ -1,5 +1,4 @@
 // The requests about queues' messages. A table that `sentFields` reads decides the order of the bytes, so add a new field at its end.
-import type { Arrival } from '../../../core/call-types.js';
 import type { Commit, CommittedSettlement, ParkedRequest } from '../../../core/commit-types.js';
 import type { AcquireRequest, GroupListRequest, GroupLock } from '../../../core/lock-types.js';
 import type { MessagePolicy, OutgoingMessage } from '../../../core/message.js';
@@ -13,11 +12,8 @@ import type {
   SettleRequest,
   Transfer,
 } from '../../../core/queue-types.js';
-import type { NodeFeature } from '../../features.js';
 import type { Claim, PlacedConsumeRequest } from '../../partitions/partition.js';
-import { local, SENT, sentAs, sentSince, sentWith, type FieldTable } from './table.js';
-
-const ARRIVED_AT = sentWith('arrived-calls' satisfies NodeFeature, '0.8.0');
+import { local, SENT, sentAs, sentSince, type FieldTable } from './table.js';
 
 const LEASE_END = {
   cause: sentSince('0.8.0', 'It reads the flags `uncounted` and `wasInterrupted`, which are sent too'),
@@ -66,7 +62,6 @@ export const SEND_OPTIONS = {
   isMove: SENT,
   isShared: local('Its connector runs on the leader of the partition that has its queues'),
   onlyAsLeader: local('It keeps the send from being forwarded'),
-  arrivedAt: ARRIVED_AT,
 } satisfies FieldTable<SendOptions>;
 
 export const LEASE_TOKEN = {
@@ -150,7 +145,6 @@ export const SETTLE_REQUEST = {
   call: SENT,
   inOrder: local("Its connector forwards such requests to the queue's leader"),
   findsReplayed: local("Its connector forwards such requests to the queue's leader"),
-  arrivedAt: ARRIVED_AT,
 } satisfies FieldTable<SettleRequest>;
 
 export const SETTLEMENT = {
@@ -169,7 +163,6 @@ export const COMMIT = {
   cancellations: SENT,
   states: SENT,
   call: SENT,
-  arrivedAt: ARRIVED_AT,
 } satisfies FieldTable<Commit>;
 
 export const COMMITTED_SETTLEMENT = {
@@ -196,11 +189,6 @@ export const GROUP_LOCK = {
   group: SENT,
   id: SENT,
 } satisfies FieldTable<GroupLock>;
-
-export const LOCK_CALL = {
-  ...GROUP_LOCK,
-  arrivedAt: ARRIVED_AT,
-} satisfies FieldTable<GroupLock & Arrival>;
 
 export const ACQUIRE_REQUEST = {
   channel: SENT,

@@ -14,7 +14,6 @@ import type { EndpointContext } from '../requests/context.js';
 import type { TopicContext } from '../sns/topics/topic-registry.js';
 import type { Clock } from '../../../base/clock.js';
 import { timeShortPoll } from '../sqs/receiving/short-polls.js';
-import type { Arrival } from '../../../core/call-types.js';
 
 /** A request that has been authenticated, parsed and authorized. */
 interface AdmittedRequest {
@@ -75,18 +74,12 @@ export class AwsRouting {
         exchange.interruption = interruption;
       });
     };
-    if ('forwarded' in exchange) {
-      request.call.arrivedAt = exchange.forwarded.arrivedAt;
-      return attempt(exchange.forwarded.isRepeat);
-    }
+    if ('forwarded' in exchange) return attempt(exchange.forwarded.isRepeat);
     const run = (): Promise<void> =>
       route.isRepeatable === true ? repeatIfInterrupted(attempt) : attempt(false);
-    if (route.leasesOf === undefined) return run();
-    const runDated = ({ arrivedAt }: Arrival): Promise<void> => {
-      request.call.arrivedAt = arrivedAt;
-      return run();
-    };
-    return this.#services.placement.leaseCalls.run(route.leasesOf, runDated, request.call);
+    return route.leasesOf === undefined
+      ? run()
+      : this.#services.placement.leaseCalls.run(route.leasesOf, run);
   }
 
   /** Resolves with true when the leader's answer has been sent to the client. Otherwise the request runs locally. */
@@ -105,7 +98,6 @@ export class AwsRouting {
       origin: call.origin,
       connection,
       isRepeat: call.isRepeat,
-      arrivedAt: route.leasesOf === undefined ? undefined : call.arrivedAt,
     });
     const send = (signal?: AbortSignal): Promise<Uint8Array | undefined> =>
       this.#forwarder.call(route.target, request, signal);

@@ -38,7 +38,6 @@ export class RequestCall implements Call<EndpointContext> {
   readonly signed: boolean;
   readonly path: string;
   isRepeat: boolean | undefined;
-  arrivedAt: number | undefined;
   noteSuccess: (() => void) | undefined;
   readonly #host: CallHost;
   readonly #exchange: Exchange;

@@ -10,7 +10,6 @@ import { ackIdCount, ackIdText, type AckIdList } from '../wire/acknowledge.js';
 import { readAckId } from '../wire/ack-id.js';
 import type { LiveSubscription } from './subscriptions.js';
 import { requeue } from '../../../core/lease-ends.js';
-import type { Arrival } from '../../../core/call-types.js';
 
 /**
  * The outcome of each ack id, by its index in the request. The lists are empty without exactly-once
@@ -24,7 +23,7 @@ export interface SettleOutcome {
   readonly unordered: readonly number[];
 }
 
-interface AckRequest extends Arrival {
+interface AckRequest {
   readonly ackIds: AckIdList;
   /** For a call in a cluster: the client's node keeps nothing that it could repeat if this leader crashed after its answer. */
   readonly isDurable?: boolean;
@@ -53,19 +52,14 @@ async function acknowledgeNow(
   subscription: LiveSubscription,
   request: AckRequest,
 ): Promise<SettleOutcome> {
-  const { ackIds, arrivedAt } = request;
+  const { ackIds } = request;
   const { counters, clock } = services;
   subscription.used(clock.now());
-  if (subscription.exactlyOnce) return acknowledgeExactlyOnce(services, subscription, request);
+  if (subscription.exactlyOnce) return acknowledgeExactlyOnce(services, subscription, ackIds);
   const tokens = leaseTokens(subscription, subscription.channel(), ackIds);
   // A durable acknowledgement holds back the next message of its ordering key, so a crash cannot reorder the two.
   const durable = subscription.info.resource.enableMessageOrdering || request.isDurable === true;
-  const { refused } = await settle(services, subscription, {
-    tokens,
-    settlement: { kind: 'ack' },
-    durable,
-    arrivedAt,
-  });
+  const { refused } = await settle(services, subscription, { tokens, settlement: { kind: 'ack' }, durable });
   counters.acknowledged += tokens.length - refused.length;
   return UNREPORTED;
 }
@@ -74,13 +68,12 @@ async function acknowledgeNow(
 async function acknowledgeExactlyOnce(
   services: GcpServices,
   subscription: LiveSubscription,
-  request: AckRequest,
+  ackIds: AckIdList,
 ): Promise<SettleOutcome> {
-  const { catalog, clock, counters, placement } = services;
-  const { ackIds, arrivedAt = placement.leaseCalls.arrival().arrivedAt } = request;
+  const { catalog, clock, counters } = services;
   const { recentAcks } = subscription;
   const now = clock.now();
-  const isLeased = ({ token }: ReadId): boolean => catalog.broker.holds({ ...token, arrivedAt });
+  const isLeased = ({ token }: ReadId): boolean => catalog.broker.holds(token);
   const ids = readIds(subscription, ackIds);
   const leased = ids.filter(isLeased);
   const settling = settle(services, subscription, {
@@ -89,7 +82,6 @@ async function acknowledgeExactlyOnce(
     durable: true,
     inOrder: 'refuse',
     findsReplayed: true,
-    arrivedAt,
   });
   // An acknowledgement that has been applied stands even if this call fails, because its write is retried.
   const rememberApplied = async (): Promise<void> => {
@@ -117,19 +109,19 @@ export async function modifyAckDeadlines(
   subscription: LiveSubscription,
   request: AckRequest & { readonly seconds: number },
 ): Promise<SettleOutcome> {
-  const { ackIds, seconds, arrivedAt, isDurable: durable = false } = request;
+  const { ackIds, seconds, isDurable: durable = false } = request;
   if (seconds < 0 || seconds > GCP_LIMITS.ackDeadlineSecondsMax) throw badAckDeadline(seconds, 0);
   subscription.used(services.clock.now());
   const settlement: Settlement =
     seconds === 0 ? requeue('failed') : { kind: 'extend', leaseMs: seconds * 1000 };
   if (!subscription.exactlyOnce) {
     const tokens = leaseTokens(subscription, subscription.channel(), ackIds);
-    await settle(services, subscription, { tokens, settlement, durable, arrivedAt });
+    await settle(services, subscription, { tokens, settlement, durable });
     return UNREPORTED;
   }
   const ids = readIds(subscription, ackIds);
   const tokens = ids.map(({ token }) => token);
-  const { refused } = await settle(services, subscription, { tokens, settlement, durable, arrivedAt });
+  const { refused } = await settle(services, subscription, { tokens, settlement, durable });
   return outcomeOf(ackIds, acceptedOf(ids, refused));
 }
 

@@ -5,10 +5,9 @@ import { Pieces } from '../../../transport/http1/pieces.js';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
 import type { LeaseHolder } from '../../../core/reclaim-types.js';
 import { noteForwarded } from '../../../core/ports/forwarding-nodes.js';
-import type { Arrival } from '../../../core/call-types.js';
 
 /** Set by the node that received the request, which has also authenticated it. */
-interface RequestContext extends Arrival {
+interface RequestContext {
   readonly requestId: string;
   readonly origin: string;
   readonly connection?: ConsumerConnection | undefined;
@@ -56,8 +55,8 @@ export class ForwardedExchange {
 
   constructor(bytes: Uint8Array, cancelled: AbortSignal, caller: LeaseHolder) {
     const { head, body } = unpack(bytes);
-    const { method, url, headers, requestId, origin, connection, isRepeat, arrivedAt } = head as RequestHead;
-    this.forwarded = { requestId, origin, connection, isRepeat, arrivedAt };
+    const { method, url, headers, requestId, origin, connection, isRepeat } = head as RequestHead;
+    this.forwarded = { requestId, origin, connection, isRepeat };
     noteForwarded(connection, caller);
     this.method = method;
     this.url = url;

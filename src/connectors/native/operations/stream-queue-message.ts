@@ -28,7 +28,6 @@ import { NATIVE_RIGHTS } from '../rights.js';
 import { causeOfClose } from '../../../transport/net/close-cause.js';
 import { holderOf, type Holder } from '../../../base/memory/holder.js';
 import type { OutputPosition } from '../../../base/memory/output-progress.js';
-import type { Arrival } from '../../../core/call-types.js';
 
 type Call = BidiCall<StreamQueueMessagesRequest, StreamQueueMessagesResponse>;
 
@@ -194,16 +193,15 @@ class StreamSession {
     const held = this.#held;
     if (held === undefined) return;
     const { leaseCalls } = this.#service.placement;
-    await leaseCalls.run(held.delivery.channel, (arrival) => this.#extend(held, request, arrival));
+    await leaseCalls.run(held.delivery.channel, () => this.#extend(held, request));
   }
 
-  async #extend(held: Held, request: StreamQueueMessagesRequest, arrival: Arrival): Promise<void> {
+  async #extend(held: Held, request: StreamQueueMessagesRequest): Promise<void> {
     const leaseMs = visibilityMsOf(request);
     try {
       const extended = await this.#service.broker.settle({
         tokens: [held.delivery],
         settlement: { kind: 'extend', leaseMs },
-        ...arrival,
       });
       if (extended.refused.length > 0) {
         this.#lost(request);
@@ -226,10 +224,10 @@ class StreamSession {
     try {
       const { broker, placement } = this.#service;
       const { delivery } = held;
-      const { refused } = await placement.leaseCalls.run(delivery.channel, async (arrival) => {
+      const { refused } = await placement.leaseCalls.run(delivery.channel, async () => {
         if (settlement.kind === 'move')
           await makeMoveTarget(this.#service, delivery.channel, settlement.channel);
-        return broker.settle({ tokens: [delivery], settlement, durable: true, ...arrival });
+        return broker.settle({ tokens: [delivery], settlement, durable: true });
       });
       if (refused.length === 0) this.#settled(request);
       else this.#lost(request);

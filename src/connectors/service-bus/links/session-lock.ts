@@ -49,8 +49,8 @@ export class SessionLock {
   async renew(): Promise<number> {
     const { client, entity } = this.#endpoint;
     try {
-      await this.#peer.shared.leaseCalls.run(this.lock.queue, async (arrival) => {
-        this.#endsAt = await client.broker.groupLocks.renew({ ...this.lock, ...arrival }, entity.lockMs);
+      await this.#peer.shared.leaseCalls.run(this.lock.queue, async () => {
+        this.#endsAt = await client.broker.groupLocks.renew(this.lock, entity.lockMs);
       });
     } catch (caught) {
       if (isKind(caught, 'lease-lost')) throw this.lose();

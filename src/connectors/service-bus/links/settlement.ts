@@ -118,10 +118,10 @@ export function commitSettlements(
   tokens: readonly LeaseToken[],
   disposition: Disposition,
 ): Promise<void> {
-  return shared.leaseCalls.run(endpoint.channel, async (arrival) => {
+  return shared.leaseCalls.run(endpoint.channel, async () => {
     const settlements = await Promise.all(
       tokens.map((token) => prepareSettlement(endpoint, token, disposition)),
     );
-    await underLock(endpoint, endpoint.client.broker.commit({ settlements, ...arrival }));
+    await underLock(endpoint, endpoint.client.broker.commit({ settlements }));
   });
 }

@@ -12,8 +12,6 @@ import type {
 } from '../../window-types.js';
 import { doneRun, resized, type Window } from './window.js';
 import { counts, type LeaseEnd } from '../../lease-ends.js';
-import type { Clock } from '../../../base/clock.js';
-import { isAfter } from '../../call-types.js';
 
 /** A leased run, and what happens to it. */
 export interface Ending {
@@ -30,14 +28,12 @@ const KIND_OF_OUTCOME: Readonly<Record<WindowOutcome, Ending['kind']>> = {
   interrupt: { cause: 'interrupted' },
 };
 
-/** Offsets before the window are finished, so they are passed over. Any other must have been leased to the holder when the call arrived. */
+/** Offsets before the window are finished, so they are passed over. Any other must be leased to the holder. */
 export function checkSettlements(
   window: Window,
-  request: WindowSettleRequest,
+  { holder, node, settlements }: WindowSettleRequest,
   { mayRenew }: WindowRules,
-  clock: Clock,
 ): Ending[] | WindowRefusal {
-  const { holder, node, settlements } = request;
   if ('fetches' in settlements) {
     const held = window.runs.filter(({ lease }) => lease?.holder === holder && lease.node === node);
     return held.flatMap((run) => releaseOf(run, settlements));
@@ -48,7 +44,6 @@ export function checkSettlements(
     if (settlement.end > window.end) return window.runs.length === 0 ? 'not-held' : 'never-delivered';
     for (const run of window.within(settlement.first, settlement.end)) {
       if (run.lease?.holder !== holder || run.first < (endings.at(-1)?.run.end ?? 0)) return 'not-held';
-      if (isAfter(request, run.lease.endsAt, clock)) return 'not-held';
       for (const ending of splitByOutcome(run, settlement)) {
         if (ending.kind === 'renew' && !mayRenew) return 'no-renewals';
         endings.push(ending);

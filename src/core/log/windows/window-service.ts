@@ -57,7 +57,7 @@ export class WindowService {
   async settle(log: BatchLog, request: WindowSettleRequest): Promise<WindowRefusal | undefined> {
     const window = this.#find(log, request.window);
     if (window === undefined) return 'no-window';
-    const endings = checkSettlements(window.state, request, window.rules, this.#parts.core.clock);
+    const endings = checkSettlements(window.state, request, window.rules);
     if (typeof endings === 'string') return endings;
     if (endings.length === 0 && 'fetches' in request.settlements) return undefined;
     window.endLeases(endings);

@@ -73,7 +73,7 @@ export class CommitPlanner {
     const duplicates: CommittedSettlement[] = [];
     for (const given of commit.settlements ?? []) {
       const { token } = given;
-      const slot = this.#parts.settlements.slotOf(token, commit);
+      const slot = this.#parts.settlements.slotOf(token);
       const name = `message ${token.sequence} of '${token.channel}'`;
       if (settlements.has(slot)) throw new BrokerError('invalid-argument', `A commit settles ${name} twice`);
       if (slot >= 0) settlements.set(slot, this.#settlement(slot, given));
@@ -168,11 +168,11 @@ export class CommitPlanner {
     throw new BrokerError('not-found', `'${channel}' has no delayed message with sequence ${sequence}`);
   }
 
-  #states({ states = [], arrivedAt }: Commit): CommitPlan['states'] {
+  #states({ states = [] }: Commit): CommitPlan['states'] {
     const { queues, limits } = this.#core;
     const planned = new Map<Queue, Uint8Array | undefined>();
     for (const { lock, bytes } of states) {
-      const { group } = requireLock(this.#core, { ...lock, arrivedAt });
+      const { group } = requireLock(queues, lock);
       planned.set(group, bytes && encoded(group, { channel: group.name, body: bytes }, 0));
     }
     let added = 0;

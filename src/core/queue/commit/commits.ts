@@ -16,7 +16,6 @@ import type { Effects } from '../state/effects.js';
 import type { DedupEntry } from '../state/grouped-queue.js';
 import { CommitEntry } from './commit-entry.js';
 import { CommitPlanner, type CommitPlan, type PlannerParts } from './commit-plan.js';
-import type { Arrival } from '../../call-types.js';
 
 interface Parts extends PlannerParts {
   readonly enqueuer: Enqueuer;
@@ -60,9 +59,9 @@ export class Commits {
   }
 
   /** See `GroupLocks.stateOf`. It answers only with a state that is durable. */
-  async stateOf(lock: GroupLock & Arrival): Promise<Uint8Array | undefined> {
+  async stateOf(lock: GroupLock): Promise<Uint8Array | undefined> {
     const { queues, pipeline } = this.#core;
-    const { group } = requireLock(this.#core, lock);
+    const { group } = requireLock(queues, lock);
     const slot = queues.groupStates.of(group.groupedQueue).get(group.name);
     const [state] = await Promise.all([
       slot === undefined ? undefined : this.#readState(slot, lock),

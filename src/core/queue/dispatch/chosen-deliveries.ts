@@ -137,7 +137,7 @@ export class ChosenDeliveries {
   }
 
   #lockIn(groupedQueue: GroupedQueue, given: GroupLock): HeldLock {
-    const lock = requireLock(this.#core, given);
+    const lock = requireLock(this.#core.queues, given);
     if (lock.group.groupedQueue === groupedQueue) return lock;
     throw new BrokerError(
       'invalid-argument',

@@ -9,7 +9,6 @@ import { isReporting } from '../reports/reporting.js';
 import { BrokerError } from '../../errors.js';
 import type { SourceAlong } from './plan.js';
 import type { SendDetails } from './send-form.js';
-import type { OverdueLeases } from '../settle/overdue-leases.js';
 
 /** Acks in the journal entry of a send. Their messages are removed only if that entry becomes durable. */
 export class AcksAlong implements SourceAlong {
@@ -24,15 +23,9 @@ export class AcksAlong implements SourceAlong {
   #hasBegun = false;
 
   /** For a transfer and with `needsValidAcks`, it throws `lease-lost` unless every token is valid. */
-  constructor(core: CoreContext, overdue: OverdueLeases, tokens: readonly Ack[], details: SendDetails) {
-    const { transfer, needsValidAcks } = details;
-    const isLate = ({ channel, sequence }: LeaseToken): boolean => {
-      const groupedQueue = core.queues.byName.get(channel)?.groupedQueue;
-      const slot = groupedQueue?.inFlight.get(sequence);
-      return groupedQueue !== undefined && slot !== undefined && overdue.isLate(groupedQueue, slot, details);
-    };
+  constructor(core: CoreContext, tokens: readonly Ack[], { transfer, needsValidAcks }: SendDetails) {
     this.#core = core;
-    this.#tokens = details.arrivedAt === undefined ? tokens : tokens.filter((token) => !isLate(token));
+    this.#tokens = tokens;
     this.isReportedLast = transfer !== undefined;
     if (transfer === undefined && needsValidAcks !== true) return;
     const { byName, table, early } = core.queues;
@@ -40,10 +33,9 @@ export class AcksAlong implements SourceAlong {
     const seen = new Set<number>();
     const isTaken = (slot: number): boolean =>
       transfer === undefined ? early.isLeaving(slot) || seen.has(slot) : early.at(slot) !== undefined;
-    for (const [i, token] of tokens.entries()) {
-      const { channel, sequence, attempt, report: own } = token;
+    for (const [i, { channel, sequence, attempt, report: own }] of tokens.entries()) {
       const slot = byName.get(channel)?.groupedQueue.inFlight.get(sequence);
-      if (slot === undefined || table.count(slot) !== attempt || isTaken(slot) || isLate(token))
+      if (slot === undefined || table.count(slot) !== attempt || isTaken(slot))
         throw new BrokerError('lease-lost', `The lease on message ${sequence} of '${channel}' has ended`);
       if (transfer === undefined) seen.add(slot);
       const report = transfer?.reports[i] ?? own;

@@ -23,7 +23,6 @@ import type { Execution, Executor } from './execution.js';
 import type { SendOutcome, SendResult } from '../../queue-types.js';
 import { reportSent } from '../reports/enqueues.js';
 import { isReporting, placeNamed } from '../reports/reporting.js';
-import type { OverdueLeases } from '../settle/overdue-leases.js';
 
 /** Decides the outcome of each message of a send, and has an `Execution` store the accepted ones. */
 export class Enqueuer {
@@ -32,7 +31,6 @@ export class Enqueuer {
   readonly #deadLetters: DeadLetters;
   readonly #admission: Admission;
   readonly #dispatcher: Dispatcher;
-  readonly #overdue: OverdueLeases;
   readonly #executor: Executor;
   readonly #record = new ReusedRecord();
   /** Set when the log service is connected. */
@@ -41,7 +39,6 @@ export class Enqueuer {
   constructor(
     core: CoreContext,
     parts: {
-      overdue: OverdueLeases;
       channels: Channels;
       deadLetters: DeadLetters;
       admission: Admission;
@@ -50,7 +47,6 @@ export class Enqueuer {
     },
   ) {
     this.#core = core;
-    this.#overdue = parts.overdue;
     this.#executor = parts.executor;
     this.#channels = parts.channels;
     this.#deadLetters = parts.deadLetters;
@@ -109,7 +105,7 @@ export class Enqueuer {
   /** What the send removes. Throws `lease-lost`. */
   #sourceOf(options: SendDetails): SourceAlong | undefined {
     const { acks, transfer } = options;
-    if (acks !== undefined && acks.length > 0) return new AcksAlong(this.#core, this.#overdue, acks, options);
+    if (acks !== undefined && acks.length > 0) return new AcksAlong(this.#core, acks, options);
     return transfer && this.logsAlong?.positions(transfer.positions);
   }
 

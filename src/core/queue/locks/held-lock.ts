@@ -7,8 +7,6 @@ import type { Delivery, ReceiveRequest } from '../../queue-types.js';
 import type { NamedConsumer } from '../../waiting-types.js';
 import type { Queue } from '../state/grouped-queue.js';
 import type { Waiting } from './lock-waits.js';
-import type { Clock } from '../../../base/clock.js';
-import { isAfter, type Arrival } from '../../call-types.js';
 
 /** The locks of one queue. They live in memory only. */
 export class QueueLocks {
@@ -50,19 +48,18 @@ export class HeldLock {
 }
 
 interface Groups {
-  readonly queues: { readonly byName: { get(name: ChannelName): Queue | undefined } };
-  readonly clock: Clock;
+  readonly byName: { get(name: ChannelName): Queue | undefined };
 }
 
-/** Undefined if the lock has ended, or was due to when the call arrived. */
-export function findLock({ queues, clock }: Groups, given: GroupLock & Arrival): HeldLock | undefined {
-  const lock = queues.byName.get(given.group)?.lock;
-  return lock?.id === given.id && !isAfter(given, lock.endsAt, clock) ? lock : undefined;
+/** Undefined if the lock has ended. */
+export function findLock(store: Groups, { group, id }: GroupLock): HeldLock | undefined {
+  const lock = store.byName.get(group)?.lock;
+  return lock?.id === id ? lock : undefined;
 }
 
 /** Counts as a use by the holder. Throws `lease-lost` if the lock has ended. */
-export function requireLock(core: Groups, lock: GroupLock & Arrival): HeldLock {
-  const held = findLock(core, lock);
+export function requireLock(store: Groups, lock: GroupLock): HeldLock {
+  const held = findLock(store, lock);
   if (held === undefined) throw lockLost(lock.group);
   held.group.groupedQueue.locks?.unused.delete(held);
   return held;

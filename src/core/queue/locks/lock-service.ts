@@ -15,7 +15,6 @@ import type { LockWaits } from './lock-waits.js';
 import type { ReclaimedLock } from '../../reclaim-types.js';
 import type { LeaseEnd } from '../../lease-ends.js';
 import { causesOfExpiry, noteRenewed } from '../settle/lease-expiry.js';
-import type { Arrival } from '../../call-types.js';
 
 interface Parts {
   readonly channels: Channels;
@@ -91,8 +90,8 @@ export class LockService {
     }
   }
 
-  renew(lock: GroupLock & Arrival, lockMs: number): number {
-    const held = requireLock(this.#core, lock);
+  renew(lock: GroupLock, lockMs: number): number {
+    const held = requireLock(this.#core.queues, lock);
     const { clock } = this.#core;
     if (!(lockMs > 0)) {
       this.#end(held, { cause: 'expired' });
@@ -110,8 +109,8 @@ export class LockService {
     return held.endsAt;
   }
 
-  release(lock: GroupLock & Arrival): void {
-    const held = findLock(this.#core, lock);
+  release(lock: GroupLock): void {
+    const held = findLock(this.#core.queues, lock);
     if (held !== undefined) this.#end(held, RELEASED);
   }
 

@@ -15,7 +15,6 @@ import { State } from '../state/message-table.js';
 import { slotsOf } from '../state/slot-list.js';
 import type { Returns } from './returns.js';
 import { EARLIER_HOLDERS, setHolder } from './lease-expiry.js';
-import type { Arrival } from '../../call-types.js';
 import type { OverdueLeases } from './overdue-leases.js';
 
 interface Parts {
@@ -107,13 +106,13 @@ export class HeldLeases implements NodeLeases {
     return slot !== undefined && this.#isEndless(slot) && groupedQueue?.nodeHolders?.get(slot)?.node !== node;
   }
 
-  awaitsClaim({ channel, sequence, attempt }: LeaseToken, arrival: Arrival): boolean {
+  awaitsClaim({ channel, sequence, attempt }: LeaseToken): boolean {
     const store = this.#core.queues;
     const groupedQueue = store.byName.get(channel)?.groupedQueue;
     const slot = groupedQueue?.inFlight.get(sequence);
     // The journal may lack its delivery, or an extension.
     if (groupedQueue === undefined || slot === undefined || store.table.count(slot) !== attempt) return true;
-    if (this.#parts.overdue.isLate(groupedQueue, slot, arrival)) return true;
+    if (this.#parts.overdue.isDue(groupedQueue, slot)) return true;
     // It may have ended with its group's lock.
     const { isGroup, isOrdered } = store.queueOf(slot);
     return isGroup && isOrdered && this.#isEndless(slot) && groupedQueue.nodeHolders?.has(slot) !== true;

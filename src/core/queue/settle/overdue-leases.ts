@@ -1,4 +1,3 @@
-import { isAfter, type Arrival } from '../../call-types.js';
 import type { CoreContext } from '../../core-context.js';
 import type { PlainCause } from '../../lease-ends.js';
 import type { GroupedQueue } from '../state/grouped-queue.js';
@@ -29,13 +28,12 @@ export class OverdueLeases {
     this.#core = core;
   }
 
-  /** Whether a call has reached the cluster after the end of this slot's lease, or of the lock that the lease lasts for. */
-  isLate(groupedQueue: GroupedQueue, slot: number, arrival: Arrival): boolean {
-    if (arrival.arrivedAt === undefined) return false;
+  /** Whether this slot's lease, or the lock that the lease lasts for, has reached its deadline. */
+  isDue(groupedQueue: GroupedQueue, slot: number): boolean {
     const { queues, clock } = this.#core;
     const lock = groupedQueue.locks && queues.queueOf(slot).lock;
     const endsAt = lock?.endsAt ?? this.#at(slot)?.endedAt ?? queues.deadlines.of(slot);
-    return endsAt !== undefined && isAfter(arrival, endsAt, clock);
+    return endsAt !== undefined && endsAt <= clock.now();
   }
 
   /** For a lease that is due. Returns the cause of its end, `waiting` if that is not known yet, or undefined if it was not overdue. */

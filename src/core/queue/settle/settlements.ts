@@ -17,7 +17,6 @@ import type { LeaseToken, SettleRequest, SettleResult } from '../../queue-types.
 import { reportAcked, reportNacked } from '../reports/deliveries.js';
 import { isReporting } from '../reports/reporting.js';
 import { noteRenewed } from './lease-expiry.js';
-import type { Arrival } from '../../call-types.js';
 import type { OverdueLeases } from './overdue-leases.js';
 
 /** The leases of one queue that a call settles. */
@@ -85,17 +84,16 @@ export class Settlements {
     this.#overdue = parts.overdue;
   }
 
-  /** The slot of a token's message, or -1 if the token was no longer valid when its call arrived. */
-  slotOf(token: LeaseToken, arrival: Arrival): number {
+  /** The slot of a token's message, or -1 if the token is no longer valid. */
+  slotOf(token: LeaseToken): number {
     const queue = this.#core.queues.byName.get(token.channel);
-    return queue === undefined ? -1 : this.#slotIn(queue.groupedQueue, token, arrival);
+    return queue === undefined ? -1 : this.#slotIn(queue.groupedQueue, token);
   }
 
-  #slotIn(groupedQueue: GroupedQueue, token: LeaseToken, arrival: Arrival): number {
+  #slotIn(groupedQueue: GroupedQueue, token: LeaseToken): number {
     if (token.sequence < groupedQueue.rewoundBelow) return -1;
     const slot = groupedQueue.inFlight.get(token.sequence);
-    if (slot === undefined || this.#core.queues.table.count(slot) !== token.attempt) return -1;
-    return this.#overdue.isLate(groupedQueue, slot, arrival) ? -1 : slot;
+    return slot !== undefined && this.#core.queues.table.count(slot) === token.attempt ? slot : -1;
   }
 
   settle(request: SettleRequest): Promise<SettleResult> {
@@ -115,7 +113,7 @@ export class Settlements {
         channel = token.channel;
         groupedQueue = this.#core.queues.byName.get(channel)?.groupedQueue;
       }
-      let slot = groupedQueue === undefined ? -1 : this.#slotIn(groupedQueue, token, request);
+      let slot = groupedQueue === undefined ? -1 : this.#slotIn(groupedQueue, token);
       let holder = groupedQueue;
       if (slot < 0 && groupedQueue !== undefined && request.late === true) {
         slot = this.#lateSlot(groupedQueue, token, request);
@@ -141,7 +139,7 @@ export class Settlements {
     // A repeated token is settled once, because `#apply` removes duplicate slots.
     if (batch !== undefined) this.#apply(batch, request, later);
     if (request.inOrder === 'refuse' && settlement.kind === 'ack') {
-      for (const [i, token] of tokens.entries()) if (this.slotOf(token, request) >= 0) refused.push(i);
+      for (const [i, token] of tokens.entries()) if (this.slotOf(token) >= 0) refused.push(i);
       refused.sort((a, b) => a - b);
     }
     const result = refused.length === 0 ? NOTHING_REFUSED : this.#refusal(request, refused, isDurableAck);
@@ -155,11 +153,7 @@ export class Settlements {
   }
 
   #lateSlot(groupedQueue: GroupedQueue, token: LeaseToken, { settlement: { kind } }: SettleRequest): number {
-    if (kind === 'ack') {
-      // An overdue lease stands for a message that has gone back to its queue, and has not been delivered again.
-      const overdue = this.#slotIn(groupedQueue, token, {});
-      return overdue >= 0 ? overdue : this.#lapsed.slotOf(groupedQueue, token);
-    }
+    if (kind === 'ack') return this.#lapsed.slotOf(groupedQueue, token);
     return kind === 'nack' || kind === 'extend' ? this.#lapsed.leasedSlotOf(groupedQueue, token) : -1;
   }
 
@@ -204,7 +198,7 @@ export class Settlements {
     const { early } = this.#core.queues;
     if (early.size === 0) return undefined;
     for (const token of tokens) {
-      const delivery = early.at(this.slotOf(token, {}));
+      const delivery = early.at(this.slotOf(token));
       if (delivery !== undefined) return delivery;
     }
     return undefined;

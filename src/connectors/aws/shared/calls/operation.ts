@@ -28,8 +28,6 @@ export interface Call<C = AwsContext> {
   readonly isInProcess?: true;
   /** Set by the routing if an earlier attempt has lost its leader, and may have had its effect. */
   isRepeat?: boolean | undefined;
-  /** See `Arrival`. Set if the request has waited, or may be forwarded. */
-  arrivedAt?: number | undefined;
   /** Absent for a call from this process, and often for one that another node has forwarded. */
   readonly connection?: ConsumerConnection | undefined;
   /** Of an audited request: records that it has succeeded. */

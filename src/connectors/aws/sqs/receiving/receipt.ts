@@ -13,7 +13,7 @@ import type { SqsContext } from '../context.js';
 export interface Receipt {
   readonly text: string;
   readonly token: LeaseToken;
-  /** Whether the handle's original lease had ended when the request arrived. The lease may have been extended since. */
+  /** Whether the handle's original lease has ended. The lease may have been extended since. */
   readonly expired: boolean;
   /** When the message was received, in Unix ms, accurate to a second. */
   readonly receivedAt: number;
@@ -37,7 +37,7 @@ export function readReceipt(call: Call, queue: Queue, input: Input): Receipt {
   return {
     text,
     token: { channel: handle.channel as ChannelName, sequence: handle.sequence, attempt: handle.attempt },
-    expired: handle.leaseEndsAt <= (call.arrivedAt ?? call.services.clock.now()),
+    expired: handle.leaseEndsAt <= call.services.clock.now(),
     receivedAt: handle.leaseEndsAt - handle.leaseSeconds * 1000,
   };
 }
@@ -77,7 +77,6 @@ async function deleteNow(
     // Once a FIFO receipt has expired, its message group has moved on.
     late: !queue.fifo,
     durable: queue.fifo,
-    arrivedAt: call.arrivedAt,
   });
   const errors: (AwsError | undefined)[] = receipts.map(() => undefined);
   if (!queue.fifo) return errors;

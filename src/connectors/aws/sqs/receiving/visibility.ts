@@ -62,7 +62,6 @@ export async function changeAll(
       // A repeated request could end the lease of a receive that followed its first attempt.
       late: !queue.fifo && call.isRepeat !== true,
       durable: runsAtLeader || (seconds === 0 && mayLeavePartition(call.services, queue, tokens)),
-      arrivedAt: call.arrivedAt,
     });
     // The first attempt may have ended these leases.
     if (seconds === 0 && call.isRepeat === true) return;

@@ -4,18 +4,16 @@ import type { GcpServices } from '../../services.js';
 import { checkAckRequestStrictly } from '../../strict/request-rules.js';
 import type { AcknowledgeRequestView } from '../../wire/acknowledge.js';
 import { ackFailure, acknowledgeIds, requireAckIds } from '../settle.js';
-import type { CallEvents } from '../../requests/unary.js';
 
 export async function acknowledge(
   services: GcpServices,
   { subscription, ackIds }: AcknowledgeRequestView,
-  { metadata }: CallEvents,
 ): Promise<Empty> {
   const live = services.subscriptions.require(subscription);
   requireAckIds(ackIds);
   checkAckRequestStrictly(services.strict, subscription, ackIds);
   const isDurable = services.placement.isPartitioned;
-  const outcome = await acknowledgeIds(services, live, { ackIds, isDurable, arrivedAt: metadata?.arrivedAt });
+  const outcome = await acknowledgeIds(services, live, { ackIds, isDurable });
   if (outcome.invalid.length + outcome.unordered.length > 0)
     throw ackFailure(services, subscription, ackIds, outcome);
   return create(EmptySchema);

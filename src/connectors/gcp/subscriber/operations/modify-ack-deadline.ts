@@ -4,23 +4,16 @@ import type { GcpServices } from '../../services.js';
 import { checkAckRequestStrictly } from '../../strict/request-rules.js';
 import type { ModifyAckDeadlineRequestView } from '../../wire/acknowledge.js';
 import { ackFailure, modifyAckDeadlines, requireAckIds } from '../settle.js';
-import type { CallEvents } from '../../requests/unary.js';
 
 export async function modifyAckDeadline(
   services: GcpServices,
   { subscription, ackIds, ackDeadlineSeconds: seconds }: ModifyAckDeadlineRequestView,
-  { metadata }: CallEvents,
 ): Promise<Empty> {
   const live = services.subscriptions.require(subscription);
   requireAckIds(ackIds);
   checkAckRequestStrictly(services.strict, subscription, ackIds);
   const isDurable = services.placement.isPartitioned;
-  const outcome = await modifyAckDeadlines(services, live, {
-    ackIds,
-    seconds,
-    isDurable,
-    arrivedAt: metadata?.arrivedAt,
-  });
+  const outcome = await modifyAckDeadlines(services, live, { ackIds, seconds, isDurable });
   if (outcome.invalid.length > 0) throw ackFailure(services, subscription, ackIds, outcome);
   return create(EmptySchema);
 }

@@ -3,7 +3,6 @@ import type { GrpcStatus, StatusCode } from '../../../../transport/grpc/status-c
 import type { CallMetadata } from '../../../../transport/grpc/handlers.js';
 import type { ConsumerConnection } from '../../../../core/ports/observer.js';
 import type { BrokerErrorOptions } from '../../../../core/errors.js';
-import type { Arrival } from '../../../../core/call-types.js';
 
 /* The encoding of forwarded gRPC calls: records of a kind, a length and a payload. Nodes of different releases exchange these bytes. */
 
@@ -25,7 +24,7 @@ export const Kind = {
 const RECORD_HEAD_BYTES = 5;
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-export interface Head extends Arrival {
+export interface Head {
   readonly path: string;
   /** The routing target. The field's name is part of the encoding. */
   readonly site: RoutingTarget;
@@ -87,9 +86,8 @@ export function decodeHead(bytes: Buffer): Head {
   return JSON.parse(bytes.toString()) as Head;
 }
 
-export function metadataOf({ peerName, connection, fields, arrivedAt }: Head): CallMetadata {
+export function metadataOf({ peerName, connection, fields }: Head): CallMetadata {
   return {
-    arrivedAt,
     peerName,
     connection: () => connection,
     get: (name) => (Object.hasOwn(fields, name) ? fields[name] : undefined),

@@ -11,7 +11,7 @@ import { RecordStream } from './record-stream.js';
 import { decodeStatus, encodeHead, joinRecords, Kind, RecordReader, type CallRecord } from './records.js';
 import { takingFrom } from '../../../../transport/net/consumer-connection.js';
 import { Window } from './window.js';
-import { DatedCall } from './dated-call.js';
+import { WatchedCall } from './watched-call.js';
 
 const FORWARDED_METADATA = ['authorization', 'grpc-timeout'] as const;
 
@@ -61,7 +61,9 @@ export class Router {
     call.on('cancelled', () => ended.abort());
     if (method.kind !== 'unary') (call as Bidi).on('close', () => ended.abort());
     const held =
-      method.kind === 'bidi' ? new HeldCall(call as Bidi, this.#refusal) : this.#dated(method, call as Unary);
+      method.kind === 'bidi'
+        ? new HeldCall(call as Bidi, this.#refusal)
+        : this.#watched(method, call as Unary);
     this.#routePending({ method, call: held, ended }, isAuthenticated).catch((caught: unknown) => {
       if (!ended.signal.aborted) held.fail(this.#refusal(caught));
     });
@@ -78,14 +80,13 @@ export class Router {
   }
 
   /** Keeps the leases that a call acts on from ending until it has its answer. */
-  #dated(method: RoutedMethod, call: Unary): Unary {
+  #watched(method: RoutedMethod, call: Unary): Unary {
     const target = method.actsOnLeases ? targetOf(method, call.request) : undefined;
     if (typeof target !== 'object' || !('queue' in target)) return call;
     const { leaseCalls } = this.#options.context.placement;
-    const arrival = leaseCalls.arrival();
-    const dated = new DatedCall(call, arrival);
-    void leaseCalls.run(target.queue, () => dated.ended, arrival);
-    return dated;
+    const watched = new WatchedCall(call);
+    void leaseCalls.run(target.queue, () => watched.ended);
+    return watched;
   }
 
   /** An unauthenticated call is never forwarded. The local handler rejects it, so the client learns nothing about the cluster. */
@@ -198,8 +199,8 @@ export class Router {
     const connection =
       takes || this.#options.context.clients?.hasRules === true ? metadata.connection?.() : undefined;
     if (takes) takingFrom(target.queue, connection);
-    const { peerName, arrivedAt } = metadata;
-    return encodeHead({ path: method.path, site: target, peerName, connection, fields, arrivedAt });
+    const { peerName } = metadata;
+    return encodeHead({ path: method.path, site: target, peerName, connection, fields });
   }
 
   readonly #refusal = (caught: unknown): GrpcStatus => {

@@ -97,7 +97,7 @@ export const LOG_REQUESTS: SampleList = [
     {
       cross: request('settle', (p, one) => p.batches.settle(one), undefined, 0),
       base: { ...WINDOW, settlements: [] },
-      values: { arrivedAt: 1, ...WINDOW_VALUES, settlements: [{ first: 1, end: 2, outcomes: ['accept'] }] },
+      values: { ...WINDOW_VALUES, settlements: [{ first: 1, end: 2, outcomes: ['accept'] }] },
     },
   ],
 ];

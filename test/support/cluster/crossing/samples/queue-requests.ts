@@ -60,7 +60,6 @@ export const QUEUE_REQUESTS: SampleList = [
       cross: request('send', (p, options) => p.send([MESSAGE], options), [], 1),
       base: {},
       values: {
-        arrivedAt: 1,
         createMissing: true,
         allOrNothing: true,
         acks: [TOKEN],
@@ -179,7 +178,6 @@ export const QUEUE_REQUESTS: SampleList = [
       cross: request('settle', (p, one) => p.settle(one), SETTLED, 0),
       base: SETTLE,
       values: {
-        arrivedAt: 1,
         tokens: [TOKEN],
         settlement: { kind: 'reject' },
         durable: true,
@@ -225,7 +223,6 @@ export const QUEUE_REQUESTS: SampleList = [
       cross: request('commit', (p, one) => p.commit(one), { sent: [] }, 0),
       base: {},
       values: {
-        arrivedAt: 1,
         settlements: [{ token: TOKEN, outcome: 'park' }],
         sends: [MESSAGE],
         cancellations: [{ channel, sequence: 1 }],
@@ -280,10 +277,7 @@ export const QUEUE_REQUESTS: SampleList = [
     request('renew', (p, lock) => p.groupLocks.renew(lock, 1), 1, 0),
     request('release', (p, lock) => p.groupLocks.release(lock), undefined, 0),
     request('stateOf', (p, lock) => p.groupLocks.stateOf(lock), undefined, 0),
-  ].map((cross): [string, Samples] => [
-    'LOCK_CALL',
-    { cross, base: LOCK, values: { ...LOCK_VALUES, arrivedAt: 1 } },
-  ]),
+  ].map((cross): [string, Samples] => ['GROUP_LOCK', { cross, base: LOCK, values: LOCK_VALUES }]),
   [
     'ACQUIRE_REQUEST',
     {
