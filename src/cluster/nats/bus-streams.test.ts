@@ -150,6 +150,24 @@ describe('a stream between two nodes', () => {
     expect(failures).toMatchObject([{ kind: 'unavailable', message: 'Node b is not responding' }]);
   });
 
+  it('tells a node that is no member who thinks so, and not that it has left', async () => {
+    const [here, there] = await network.open();
+    network.a.keepOnly([{ id: 'a' }]);
+    await expect(here.read()).rejects.toThrow('Node b has left the cluster');
+    await expect(there.read()).rejects.toMatchObject({
+      kind: 'unavailable',
+      message: 'Node a does not count this node as a member',
+    });
+  });
+
+  it('tells a node whose frames are lost who misses them', async () => {
+    const [, there] = await network.open();
+    const failure = there.read().catch((error: unknown) => error);
+    network.loses = ({ sender }) => sender === 'b';
+    await network.pass(BUS_LIMITS.probeMs * (BUS_LIMITS.probesUnansweredMax + 1));
+    expect(await failure).toMatchObject({ message: 'Node a has not heard from this node for too long' });
+  });
+
   it('can end in one direction and continue in the other', async () => {
     const [here, there] = await network.open();
     await here.write(Buffer.from('one'));

@@ -34,6 +34,8 @@ interface Endpoint {
   readonly probe: () => void;
   /** Set while this node waits for the other node to accept the stream. */
   opening: { readonly done: () => void; readonly failed: (error: BrokerError) => void } | undefined;
+  /** What the other node is told in place of this end's error. */
+  errorForPeer: BrokerError | undefined;
 }
 
 /**
@@ -67,8 +69,10 @@ export class BusStreams {
     const endpoint = this.#make(member.id, name);
     return new Promise((resolve, reject) => {
       const timer = this.#clock.after(BUS_LIMITS.openTimeoutMs, () =>
-        endpoint.stream.fail(
-          new BrokerError('unavailable', `Timed out opening a stream to node ${member.id}`),
+        this.#giveUp(
+          endpoint,
+          `Timed out opening a stream to node ${member.id}`,
+          'timed out opening a stream',
         ),
       );
       endpoint.opening = {
@@ -119,7 +123,11 @@ export class BusStreams {
       if (!members.some(({ id }) => id === peer)) this.#windows.delete(peer);
     for (const endpoint of [...this.#streams.values()]) {
       if (members.some(({ id }) => id === endpoint.peer)) continue;
-      endpoint.stream.fail(new BrokerError('unavailable', `Node ${endpoint.peer} has left the cluster`));
+      this.#giveUp(
+        endpoint,
+        `Node ${endpoint.peer} has left the cluster`,
+        'does not count this node as a member',
+      );
     }
   }
 
@@ -188,6 +196,12 @@ export class BusStreams {
     }
   }
 
+  /** Fails a stream because of its peer. The peer logs what it is told, so it gets `peerReason`, which completes "Node X …". */
+  #giveUp(endpoint: Endpoint, reason: string, peerReason: string): void {
+    endpoint.errorForPeer = new BrokerError('unavailable', `Node ${this.#sender.self} ${peerReason}`);
+    endpoint.stream.fail(new BrokerError('unavailable', reason));
+  }
+
   #make(peer: string, name: CallName): Endpoint {
     if (this.#streams.size >= BUS_LIMITS.streamsMax)
       throw new BrokerError(
@@ -233,7 +247,7 @@ export class BusStreams {
         sendQueue.drop();
         endpoint.opening?.failed(error);
         endpoint.opening = undefined;
-        sendFrame(FrameKind.fail, encodeFailure(error));
+        sendFrame(FrameKind.fail, encodeFailure(endpoint.errorForPeer ?? error));
       },
     };
     const stream = new NatsBusStream(wire, this.#assemblyBuffers);
@@ -252,6 +266,7 @@ export class BusStreams {
       wasActive: true,
       probe,
       opening: undefined,
+      errorForPeer: undefined,
     };
     this.#streams.set(key, endpoint);
     this.#armProbes();
@@ -289,9 +304,10 @@ export class BusStreams {
     const peers = new Set([...this.#streams.values()].map(({ peer }) => peer));
     for (const peer of this.#silentIntervals.keys()) if (!peers.has(peer)) this.#silentIntervals.delete(peer);
     for (const peer of peers) this.#silentIntervals.set(peer, (this.#silentIntervals.get(peer) ?? 0) + 1);
-    for (const { peer, stream } of [...this.#streams.values()]) {
+    for (const endpoint of [...this.#streams.values()]) {
+      const { peer } = endpoint;
       if ((this.#silentIntervals.get(peer) ?? 0) <= BUS_LIMITS.probesUnansweredMax) continue;
-      stream.fail(new BrokerError('unavailable', `Node ${peer} is not responding`));
+      this.#giveUp(endpoint, `Node ${peer} is not responding`, 'has not heard from this node for too long');
     }
     if (this.#streams.size === 0) this.#silentIntervals.clear();
   }
