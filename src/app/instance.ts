@@ -68,6 +68,8 @@ export interface PassedCheck {
 export interface Instance {
   start(): Promise<RunningBroker>;
   stop(graceMs?: number): Promise<void>;
+  /** Stops a cluster node without a grace period, and tells its clients that it will be back. */
+  stopToRejoin?(): Promise<void>;
   /** See `RunningBroker.reload`. It also works while the node is waiting to serve. */
   reload(): void;
 }

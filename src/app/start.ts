@@ -55,6 +55,10 @@ export function createInstance(parts: InstanceParts): Instance {
         throw explainListenFailure(error, parts.config);
       }),
     stop: async (graceMs) => (root ?? (await loaded)).stop(graceMs),
+    stopToRejoin: async () => {
+      const instance = root ?? (await loaded);
+      return instance.stopToRejoin?.() ?? instance.stop(0);
+    },
     reload: () => root?.reload(),
   };
 }

@@ -6,6 +6,7 @@ import { Scheduler, Timeouts } from '../base/scheduler.js';
 import { within } from '../base/within.js';
 import { openBroker, type OpenBroker } from '../core/broker.js';
 import type { CoreLimits } from '../core/core-context.js';
+import { rejoining, shuttingDown, type BrokerError } from '../core/errors.js';
 import { LiveService } from '../core/live/live-service.js';
 import type { Journal } from '../core/ports/journal.js';
 import type { MessageEvents } from '../core/ports/observer.js';
@@ -105,6 +106,8 @@ export class ClusterNode {
   readonly access: CatalogAccess;
   /** The cluster's clocks, for connectors that call other nodes. */
   readonly time: Pick<NodeParts, 'clock' | 'monotonicMs'>;
+  /** Set before a stop after which the process joins the cluster again. It changes only what clients are told. */
+  isRejoining = false;
   readonly #memory: MemoryAccount;
   readonly #parts: NodeParts;
   readonly #waitMs: number;
@@ -132,8 +135,9 @@ export class ClusterNode {
     const { coordinator, leaseMs, log } = parts;
     this.#waitMs = parts.waitMs ?? leaderWaitMs(leaseMs);
     const isStopping = (): boolean => this.broker.isStopping;
+    const stopError = (): BrokerError => (this.isRejoining ? rejoining() : shuttingDown());
     const timing = { clock: parts.clusterClock, waitMs: this.#waitMs };
-    const shared = { ...parts, ...timing, isStopping, holders: new HolderChecks(parts.bus) };
+    const shared = { ...parts, ...timing, isStopping, stopError, holders: new HolderChecks(parts.bus) };
     const links = new Links(shared);
     this.#links = links;
     const { own } = this;

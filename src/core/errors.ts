@@ -106,6 +106,14 @@ export function shuttingDown(): BrokerError {
   return new BrokerError('draining', 'The broker is shutting down');
 }
 
+/** Replaces `shuttingDown` on a cluster node that closes its connections only to start again. */
+export function rejoining(): BrokerError {
+  return new BrokerError(
+    'draining',
+    'This node lost contact with its cluster and is rejoining it. Try again',
+  );
+}
+
 /** The message of whatever was caught. */
 export function describeError(caught: unknown): string {
   return caught instanceof Error ? caught.message : String(caught);

@@ -23,6 +23,9 @@ export function clusterNodes(
       const routed = node();
       return routed && partitionedNode(membership, routed);
     },
+    get isRejoining() {
+      return node()?.isRejoining === true;
+    },
     get leadsController() {
       return election.leadership?.held === true;
     },

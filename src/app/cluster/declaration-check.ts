@@ -44,7 +44,7 @@ export async function checkDeclarations(
   const applied = definitions.records.find(({ kind, key }) => kind === APPLIED.kind && key === APPLIED.key);
   if (applied?.value !== fingerprint)
     throw new Error(
-      `This node could not apply its declarations as the leader, and has applied none. ${summarize(problems)}`,
+      `This node does not start, because its declarations cannot be applied to the cluster. None of them was applied. ${summarize(problems)}`,
     );
   parts.log.warn(
     "Some declarations conflict with changes since the cluster applied them. This node skips them if it becomes the controller's leader",

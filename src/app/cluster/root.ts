@@ -216,6 +216,11 @@ export class ClusterRoot implements Instance, RunningBroker {
     return (this.#stopping ??= this.#stop(graceMs));
   }
 
+  stopToRejoin(): Promise<void> {
+    if (this.#node !== undefined && this.#stopping === undefined) this.#node.isRejoining = true;
+    return this.stop(0);
+  }
+
   /** A stopping node withdraws its addresses first, so that clients are told about the others when it closes their connections. */
   #aboutEndpoints(): MemberAbout {
     if (this.#stopping !== undefined) return {};

@@ -46,7 +46,7 @@ export async function runUntilStopped(parts: RunParts): Promise<void> {
       // A store on disk has no standby: the other process keeps it.
       if (running.config.store.engine === 'disk') throw new StoreLost(reason);
       log.warn('This node is closing its connections and will join the cluster again', { reason });
-      await instance.stop(0);
+      await (instance.stopToRejoin?.() ?? instance.stop(0));
       // A stop requested meanwhile applied to the old instance, so do not create a new one.
       if (stopAsked()) break;
     } else {

@@ -3,7 +3,7 @@ import type { IdSource } from '../../base/ids.js';
 import { runAtOnce, runInTurns, type Steps } from '../../base/slices.js';
 import type { ReplayedState } from '../../core/broker-types.js';
 import type { OpenBroker } from '../../core/broker.js';
-import { BrokerError, shuttingDown } from '../../core/errors.js';
+import { BrokerError } from '../../core/errors.js';
 import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { newFeaturesIn } from '../../core/ports/store-features.js';
 import type { Change } from '../../core/registry/types.js';
@@ -38,6 +38,8 @@ export interface CatalogAccessParts extends Omit<CatalogFollowerParts, 'granted'
   readonly generationOf?: ((partition: number) => number) | undefined;
   /** Called when the catalog becomes current again. */
   readonly becameCurrent: () => void;
+  /** The error for the calls that this node refuses because it is closing. */
+  readonly stopError: () => BrokerError;
 }
 
 /** A node's access to the catalog: as a catalog follower, or as catalog leader once it leads partition 0. */
@@ -105,15 +107,15 @@ export class CatalogAccess {
   pass<T>(call: () => Promise<T>, options?: WaitOptions): Promise<T> {
     if (this.#held.size === 0 && this.isCurrent) return call();
     return this.#isClosed || !this.#holdsCalls
-      ? Promise.reject(shuttingDown())
+      ? Promise.reject(this.#parts.stopError())
       : this.#held.hold(call, options);
   }
 
   /** Rejects the calls that wait for the catalog, now and from now on. */
   stopHolding(): void {
     this.#holdsCalls = false;
-    this.#changes.stopHolding(shuttingDown());
-    this.#held.refuse(shuttingDown());
+    this.#changes.stopHolding(this.#parts.stopError());
+    this.#held.refuse(this.#parts.stopError());
   }
 
   /** See `Placement.current`. It also resolves when the signal fires. */

@@ -3,7 +3,7 @@ import type { BatchLogs } from '../../core/batch-types.js';
 import type { Alias } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Commit, CommitResult, ParkedRequest } from '../../core/commit-types.js';
-import { BrokerError, shuttingDown } from '../../core/errors.js';
+import { BrokerError } from '../../core/errors.js';
 import type { LiveTraffic } from '../../core/live/types.js';
 import type * as logs from '../../core/log-types.js';
 import type { OutgoingMessage, Translator } from '../../core/message.js';
@@ -73,6 +73,8 @@ export interface ClusterBrokerParts {
   readonly clock: Clock;
   /** The clock for the deadlines of messages and locks. */
   readonly messageClock: Clock;
+  /** The error for the calls that this node refuses because it is closing. */
+  readonly stopError: () => BrokerError;
   /** A function, because the placement needs the broker. */
   readonly placement: () => { readonly holds: DeletionHolds };
 }
@@ -185,7 +187,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     messages: readonly OutgoingMessage[],
     options: queues.SendOptions = {},
   ): Promise<readonly queues.SendOutcome[]> {
-    if (this.#isDraining) return Promise.reject(shuttingDown());
+    if (this.#isDraining) return Promise.reject(this.#parts.stopError());
     const { acks, allOrNothing } = options;
     if (acks === undefined) return this.#access.pass(() => send(this.#dispatcher, messages, options));
     const sent = this.arrived.runIn({ kind: 'queue', of: acks }, () =>
@@ -272,7 +274,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
   }
 
   async commit(commit: Commit): Promise<CommitResult> {
-    if (this.#isDraining && (commit.sends?.length ?? 0) > 0) throw shuttingDown();
+    if (this.#isDraining && (commit.sends?.length ?? 0) > 0) throw this.#parts.stopError();
     const answer = this.arrived.runIn({ kind: 'queue', of: ownChannelsOf(commit) }, () =>
       this.#access.pass(() => commitInPartition(this.#dispatcher, this.#catalog, commit)),
     );
@@ -325,7 +327,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     events: readonly OutgoingMessage[],
     options?: { readonly createMissing?: boolean },
   ): Promise<readonly logs.AppendResult[]> {
-    if (this.#isDraining) return Promise.reject(shuttingDown());
+    if (this.#isDraining) return Promise.reject(this.#parts.stopError());
     return this.#access.pass(() => append(this.#dispatcher, events, options?.createMissing === true));
   }
 
@@ -381,7 +383,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
   // Registry and names ---------------------------------------------------------------------------------------
 
   change(changes: readonly Change[]): Promise<readonly number[]> {
-    if (this.isStopping) return Promise.reject(shuttingDown());
+    if (this.isStopping) return Promise.reject(this.#parts.stopError());
     const { holds } = this.#parts.placement();
     if (!changes.some(dependsOnMessages)) return this.#access.change(changes);
     return deleteInPhases({ access: this.#access, broker: this, holds }, changes);

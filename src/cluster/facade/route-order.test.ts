@@ -5,6 +5,7 @@ import { silentLog } from '../../base/log.js';
 import { nextTurn } from '../../base/turn.js';
 import { LocalBus } from '../../../test/support/cluster/local-bus.js';
 import { LocalCoordinator } from '../../../test/support/cluster/local-coordinator.js';
+import { shuttingDown } from '../../core/errors.js';
 import type { OwnPartition } from '../partitions/own-partition.js';
 import { NotHere } from '../partitions/partition.js';
 import { Links } from '../remote/links.js';
@@ -23,6 +24,7 @@ function setUp() {
     translators: new Map(),
     clock,
     waitMs: 1000,
+    stopError: shuttingDown,
     monotonicMs: () => clock.now(),
     log: silentLog,
   });

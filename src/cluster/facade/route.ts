@@ -1,5 +1,5 @@
 import type { Log } from '../../base/log.js';
-import { BrokerError, isOutage, shuttingDown } from '../../core/errors.js';
+import { BrokerError, isOutage } from '../../core/errors.js';
 import type { Translators } from '../../core/message-codec.js';
 import type { Coordinator, Member } from '../contract.js';
 import {
@@ -28,6 +28,8 @@ export interface RouteParts extends Patience {
   readonly coordinator: Coordinator;
   readonly links: Links;
   readonly translators: Translators;
+  /** The error for the calls that this node refuses because it is closing. */
+  readonly stopError: () => BrokerError;
   readonly monotonicMs: () => number;
   readonly log: Log;
 }
@@ -82,7 +84,7 @@ export class Routes {
    * repeated first. Rejects with `unavailable` if no leader answers in time.
    */
   run<T>(partition: number, call: Call<T>, options: CallOptions = {}): Promise<T> {
-    if (this.#isClosed) return Promise.reject(shuttingDown());
+    if (this.#isClosed) return Promise.reject(this.#parts.stopError());
     return this.#routeTo(partition).run(call, options);
   }
 
@@ -182,7 +184,7 @@ class Route {
 
   close(): void {
     this.#isClosed = true;
-    this.#held.refuse(shuttingDown());
+    this.#held.refuse(this.#parts.stopError());
   }
 
   /** Connects to a partition that this node leads. This is synchronous, so a local call is made in the same tick. */
@@ -212,7 +214,7 @@ class Route {
     const now = this.#parts.monotonicMs();
     pending.waitsSince ??= now;
     try {
-      if (this.#isClosed) throw shuttingDown();
+      if (this.#isClosed) throw this.#parts.stopError();
       const waitMs = waitLeftMs(this.#parts, now - pending.waitsSince, options.waitMs);
       const answer = this.#held.hold(() => this.#attempt(pending), { ...options, rank, waitMs });
       if (!this.#isPolling) void this.#pollForLeader();

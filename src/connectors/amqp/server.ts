@@ -1,4 +1,5 @@
 import { within } from '../../base/within.js';
+import { rejoining } from '../../core/errors.js';
 import type { ClientConnection } from '../../transport/net/client-connection.js';
 import type { ConnectorStatus, MetricFamily, SavedResources } from '../kit/connector.js';
 import type { CoreHooks } from '../kit/core-hooks.js';
@@ -179,6 +180,8 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
       publishScheduler: new PublishScheduler(),
       counters: this.#counters,
       connections: new Map<number, OpenConnection>(),
+      stopReason: () =>
+        context.nodes?.isRejoining === true ? rejoining().message : 'broker is shutting down',
       nextConnectionId: () => ++this.#connectionIds,
       supervise: (work: Promise<void>) => this.#supervise(work),
     } satisfies Partial<ConnectionContext>;

@@ -12,6 +12,8 @@ export interface ClusterNodes {
   layoutOf(listener: string): ClusterLayout;
   /** Whether this node leads the controller with a valid node lease. If not, what it has in memory about the controller may be outdated. */
   readonly leadsController: boolean;
+  /** Whether this node closes its connections only to join the cluster again. */
+  readonly isRejoining?: boolean;
   /** Only with several partitions. */
   readonly peers?: PartitionedNode | undefined;
 }

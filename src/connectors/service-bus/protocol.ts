@@ -1,3 +1,4 @@
+import { rejoining, shuttingDown } from '../../core/errors.js';
 import { FIRST_IN_FIRST_OUT } from '../../core/ports/faults.js';
 import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import { Keys } from './access/keys.js';
@@ -57,6 +58,7 @@ function createServer(config: ServiceBusConfig, context: ServerContext): Protoco
     promisedSequences: new PromisedSequences(context.ownBroker),
     strict: context.strict,
     isClustered: context.placement.isPartitioned,
+    stopError: () => (context.nodes?.isRejoining === true ? rejoining() : shuttingDown()),
     leads: (queue) => context.placement.isHere({ queue }),
     current: () => context.placement.current(),
     leaseCalls: context.placement.leaseCalls,

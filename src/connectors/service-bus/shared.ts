@@ -1,3 +1,4 @@
+import type { BrokerError } from '../../core/errors.js';
 import type { StrictMode } from '../../core/strict/strict-mode.js';
 import type { Keys } from './access/keys.js';
 import type { ServiceBusConfig } from './config.js';
@@ -23,6 +24,8 @@ export interface Shared {
   readonly promisedSequences: PromisedSequences;
   readonly strict: StrictMode;
   readonly isClustered: boolean;
+  /** The error for a call on a connection that the broker is closing. */
+  readonly stopError: () => BrokerError;
   readonly leads: (queue: ChannelName) => boolean;
   /** Resolves when this node's registry has every confirmed change. Undefined if it has, as always on a single node. */
   readonly current: () => Promise<void> | undefined;

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { ServiceBusClient } from '@azure/service-bus';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { Instance } from '../../../src/app/instance.js';
 import { HeldCalls } from '../../../src/cluster/held-calls.js';
 import { emulatorConnectionString } from '../../support/clients/service-bus.js';
 import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.js';
@@ -39,8 +40,9 @@ describe.skipIf(natsMissing !== undefined)('a node that has lost NATS', { timeou
     onTestFinished(() => hold.mockRestore());
     const sent = sender.sendMessages({ body: 'second' }).catch((error: unknown) => error);
     await expect.poll(() => hold.mock.calls.length, PATIENTLY).toBeGreaterThan(0);
-    await node.stop(0);
-    expect(await sent).toMatchObject({ code: 'ServiceBusy' });
+    await (node as unknown as Required<Instance>).stopToRejoin();
+    expect(await sent).toMatchObject({ code: 'ServiceBusy', retryable: true });
+    expect(String(await sent)).toContain('is rejoining');
   });
 
   it('closes its clients and ports and answers probes until it is back, in every role', async () => {

@@ -232,7 +232,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     session.leave();
     await session.channels.finished();
     if (!(this.running as boolean)) return;
-    this.#writeClose(new ReplyError(320, 'broker is shutting down'), undefined);
+    this.#writeClose(new ReplyError(320, this.context.stopReason()), undefined);
     this.out.flush();
     this.out.isMuted = true;
   }

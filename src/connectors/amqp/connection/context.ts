@@ -34,6 +34,8 @@ export interface ConnectionContext extends SessionServices {
   readonly connections: Map<number, OpenConnection>;
   /** Only for clients' connections in a cluster. Throws 320 while this node is off the list of those that may have clients. */
   readonly requireListed?: (() => void) | undefined;
+  /** Why the broker closes every connection, for the text of its 320. */
+  readonly stopReason: () => string;
   readonly nextConnectionId: () => number;
   /** Tracks work that may continue after its socket has closed. */
   readonly supervise: (work: Promise<void>) => void;

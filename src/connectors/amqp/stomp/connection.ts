@@ -110,7 +110,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
     await this.#lastWait;
     await amqp.publishesDone();
     if (this.#isClosing) return;
-    StompError.of(new ReplyError(320, 'broker is shutting down')).writeTo(this.#output, {});
+    StompError.of(new ReplyError(320, this.#context.amqp.stopReason())).writeTo(this.#output, {});
     this.#output.flush();
     this.#line.socket.end();
     this.#destroyAfter(AMQP_LIMITS.closeTimeoutMs);

@@ -1,4 +1,3 @@
-import { shuttingDown } from '../../../core/errors.js';
 import type { LeaseToken, Settlement } from '../../../core/queue-types.js';
 import {
   ACCEPTED,
@@ -90,7 +89,7 @@ export class Dispositions {
     if (state?.kind === 'transactional' && state.outcome === undefined) return;
     if (state === undefined || state.kind === 'released') this.#batch('release', RELEASE, delivery);
     // A copy that the client has sent on another connection may no longer be stored.
-    else if (this.#peer.isClosing) this.#refuse([delivery], shuttingDown());
+    else if (this.#peer.isClosing) this.#refuse([delivery], this.#peer.shared.stopError());
     else if (state.kind === 'transactional') this.#run([delivery], () => this.#enlist(delivery, state));
     else if (state.kind === 'declared') this.#refuse([delivery], unusableOutcome());
     else {
