@@ -1,7 +1,7 @@
 import { asBoolean, asText } from '../input/files/scalars.js';
 import type { Environment } from '../input/files/variables.js';
 import type { DevVariable } from '../input/schemas/settings.js';
-import { valuesSource, type Source } from '../ops/config/source.js';
+import { namedValue, valuesSource, type Source } from '../ops/config/source.js';
 import { CONNECTOR_SWITCHES, SETTINGS, type Config } from './settings.js';
 import { selectPoints } from '../core/strict/selection.js';
 
@@ -84,6 +84,18 @@ function devVariableSource(environment: Environment): Source {
     },
     nameOf: ({ devVariable, environment: own }, [index = 0] = []) =>
       namesSet(devVariable, environment)[Number(index)] ?? own,
+    namedValuesOf({ devVariable }) {
+      const names = namesSet(devVariable, environment);
+      // The dev image sets these as its defaults, for the user to override.
+      if (names[0] === undefined || names[0].startsWith('POLYMQ_DEV_')) return [];
+      if (devVariable?.isNumbered !== true) return names.map((name) => namedValue(name, environment[name]));
+      return [
+        namedValue(
+          names[0],
+          names.map((name) => environment[name]),
+        ),
+      ];
+    },
     problems: [],
   };
 }

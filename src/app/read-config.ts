@@ -1,7 +1,13 @@
 import { FileError, readTextFile } from '../input/files/read-file.js';
 import { asBoolean, asText } from '../input/files/scalars.js';
 import { ConfigError, loadConfig, type Loaded } from '../ops/config/load.js';
-import { environmentSource, flagSource, valuesSource, type Source } from '../ops/config/source.js';
+import {
+  environmentSource,
+  flagSource,
+  valuesSource,
+  type Shorthand,
+  type Source,
+} from '../ops/config/source.js';
 import { findUnknownVariables, type UnknownVariable } from '../ops/config/unknown-variables.js';
 import { PRIVATE_SETTINGS, privateDefaults } from './dev/private-broker.js';
 import type { ImportRequest } from './import/imports.js';
@@ -10,6 +16,7 @@ import { valueAt, DESCRIPTORS } from './serving/connectors.js';
 import { memoryDefaults } from './process/memory-limit.js';
 import { givenValue, profileSources, withRelaxedSettings } from './profile.js';
 import { chooseProtocols, unusedDeclarations, unusedParts } from './protocol-choice.js';
+import { disagreeingNames } from './setting-names.js';
 import { CONNECTOR_SWITCHES, crossProblems, SETTINGS, settingsSchema, type Config } from './settings.js';
 import type { Environment } from '../input/files/variables.js';
 import { readValue } from '../ops/config/read-value.js';
@@ -17,6 +24,8 @@ import { readValue } from '../ops/config/read-value.js';
 export interface ConfigInput {
   /** Values from the command line, by setting key. */
   readonly flags: ReadonlyMap<string, unknown>;
+  /** The flags that stand for a value of a setting, by its key. */
+  readonly shorthands?: ReadonlyMap<string, Shorthand>;
   /** The file given by `--config`. Default: POLYMQ_CONFIG. */
   readonly file?: string | undefined;
   readonly environment: Readonly<Record<string, string | undefined>>;
@@ -43,7 +52,7 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
   if (choice !== undefined && choice.problems.length > 0)
     throw new ConfigError(choice.problems.map((problem) => `--only: ${problem}`));
   const flags = new Map([...(choice?.switches ?? []), ...input.flags]);
-  const sources: Source[] = [flagSource(flags), environmentSource(environment)];
+  const sources: Source[] = [flagSource(flags, input.shorthands), environmentSource(environment)];
   if (isPrivate) sources.unshift(valuesSource('flag', new Map(Object.entries(PRIVATE_SETTINGS))));
   if (file !== undefined && file !== '') {
     const text = readConfigFile(input.file === undefined ? 'POLYMQ_CONFIG' : '--config', file);
@@ -87,6 +96,7 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
   const warnings = [
     ...(imports?.notes ?? []),
     ...loaded.warnings,
+    ...disagreeingNames([...sources, ...profile], loaded.config),
     ...aliases.warnings,
     ...unsupported.warnings,
     ...foreign.warnings,

@@ -95,7 +95,6 @@ export async function configOf(
 ): Promise<Loaded<Config>> {
   const given = command.opts<Record<string, unknown>>();
   const flags = new Map<string, unknown>();
-  if (given['strict'] === true) flags.set('strict.enable', 'true');
   const options = new Map(command.options.map((option) => [option.long, option]));
   for (const setting of SETTINGS) {
     const value = given[options.get(setting.flag)?.attributeName() ?? ''];
@@ -105,6 +104,9 @@ export async function configOf(
   try {
     return await readConfig({
       flags,
+      shorthands: new Map(
+        given['strict'] === true ? [['strict.enable', { flag: '--strict', value: 'true' }]] : [],
+      ),
       file: given['config'] as string | undefined,
       environment: terminal.environment,
       all: given['all'] === true,

@@ -1,14 +1,20 @@
-import { isDeepStrictEqual } from 'node:util';
 import { ContentError } from '../../input/files/problem.js';
 import type { Environment } from '../../input/files/variables.js';
 import { readValue } from '../../ops/config/read-value.js';
+import {
+  chooseValue,
+  describeDisagreement,
+  disagree,
+  type NamedValue,
+} from '../../ops/config/rival-names.js';
 import type { Setting } from '../../ops/config/setting.js';
-import { isServiceLink, type Source } from '../../ops/config/source.js';
+import { isServiceLink, namedValue, type Source } from '../../ops/config/source.js';
 import { SETTINGS, type Config } from '../settings.js';
 import type { Alias, Row } from './rows.js';
 import { KUBEMQ_VARIABLES } from './variables.js';
 
 const ROWS = Object.values(KUBEMQ_VARIABLES).flat();
+const ALIASES = ROWS.filter((row) => row.kind === 'alias');
 const PATTERNS = ROWS.flatMap((row) =>
   row.names
     .filter((name) => name.includes('*'))
@@ -32,53 +38,88 @@ export function isKubemqVariable(name: string): boolean {
   return rowsOf(name).length > 0;
 }
 
+export function kubemqAliasesOf({ environment }: Setting): readonly string[] {
+  return ALIASES.filter(({ to }) => to === environment).flatMap(({ names }) => names);
+}
+
 /** The settings that KubeMQ's variables supply. The source leaves out what `own` overrides, so it ranks above `own`. */
 export function readKubemqAliases(
   environment: Environment,
   own: readonly Source[],
 ): Findings & { readonly source: Source } {
-  const supplied = new Map<string, { readonly name: string; readonly value: unknown }>();
+  const supplied = new Map<string, NamedValue>();
+  const named = new Map<string, readonly NamedValue[]>();
   const findings: Findings = { problems: [], warnings: [] };
-  const isSet = (name: string): boolean => {
-    const text = environment[name] ?? '';
-    return text !== '' && !isServiceLink(name, text);
-  };
-  for (const row of ROWS.filter((one) => one.kind === 'alias')) {
-    const name = row.names.find(isSet);
-    if (name === undefined) continue;
+  for (const row of ALIASES) {
     const setting = OWN_SETTINGS.get(row.to);
-    if (setting === undefined) throw new Error(`${name} is mapped to the unknown setting ${row.to}`);
-    const ignored = `KubeMQ's variable ${name} is ignored, because`;
-    const winner = own.find((source) => overrides(source, row, setting));
-    if (winner !== undefined) {
-      if (name !== row.to) findings.warnings.push(`${ignored} ${winner.nameOf(setting)} is set`);
-      continue;
-    }
-    try {
-      supplied.set(setting.key, { name, value: convert(row, name, setting, environment) });
-    } catch (error) {
-      if (!(error instanceof ContentError)) throw error;
-      if (row.isGuard === true)
-        findings.problems.push(`${name}: ${error.message}. Correct it, or set ${row.to} instead`);
-      else findings.warnings.push(`${ignored} as ${row.to} it ${error.message}`);
-    }
+    if (setting === undefined)
+      throw new Error(`${row.names.join()} is mapped to the unknown setting ${row.to}`);
+    // A row with Polymq's own name only converts that variable, so no file can override it.
+    const isOwnName = row.names.includes(row.to);
+    const source = own.find(
+      (one) => one.valueOf(setting) !== undefined && (one.name === 'flag' || !isOwnName),
+    );
+    if (source !== undefined && isOwnName) continue;
+    const rival = source && chooseValue(setting, source.namedValuesOf?.(setting) ?? []);
+    const values = readAlias(row, setting, { environment, findings, isReplaced: replaces(source, setting) });
+    const chosen = chooseValue(setting, rival === undefined ? values : [rival, ...values]);
+    if (chosen === undefined || values.length === 0) continue;
+    const winner = source?.name === 'flag' ? (rival ?? chosen) : chosen;
+    if (winner !== rival) supplied.set(setting.key, winner);
+    // An alias also competes with the file and the flags, which are on other levels.
+    const hasOwnVariable = own.some(
+      (one) => one.name === 'environment' && one.valueOf(setting) !== undefined,
+    );
+    if (rival !== undefined && !hasOwnVariable && disagree(setting, [rival, ...values]))
+      findings.warnings.push(describeDisagreement(setting, [rival, ...values], winner.nameOf()));
+    else if (!isOwnName) named.set(setting.key, values);
   }
   const source: Source = {
     name: 'environment',
     valueOf: ({ key }) => supplied.get(key)?.value,
-    nameOf: (setting) => supplied.get(setting.key)?.name ?? setting.environment,
+    nameOf: (setting) => supplied.get(setting.key)?.nameOf() ?? setting.environment,
+    namedValuesOf: ({ key }) => named.get(key) ?? [],
     problems: [],
   };
   return { ...findings, source };
 }
 
-function overrides(source: Source, row: Alias, setting: Setting): boolean {
-  const value = source.valueOf(setting);
-  if (value === undefined) return false;
-  if (source.name === 'flag') return true;
-  if (row.names.includes(row.to)) return false;
-  // A file that only repeats a default, such as `credentials: []`, must not remove a guard.
-  return row.isGuard !== true || !isDeepStrictEqual(readValue(setting, value).value, setting.defaultValue);
+/** A file that only repeats a default, such as `credentials: []`, does not replace a guard. */
+function replaces(source: Source | undefined, setting: Setting): boolean {
+  if (source === undefined) return false;
+  const values = [source.valueOf(setting), setting.defaultValue].map((value) => namedValue('', value));
+  return source.name === 'flag' || disagree(setting, values);
+}
+
+interface AliasReading {
+  readonly environment: Environment;
+  readonly findings: Findings;
+  /** Whether Polymq's own name has the setting, so that an unusable alias leaves no port open. */
+  readonly isReplaced: boolean;
+}
+
+/** The usable values under the row's names. Each unusable one is a finding. */
+function readAlias(row: Alias, setting: Setting, reading: AliasReading): readonly NamedValue[] {
+  const { environment, findings, isReplaced } = reading;
+  const names = row.names.filter((name) => {
+    const text = environment[name] ?? '';
+    return text !== '' && !isServiceLink(name, text);
+  });
+  return names.flatMap((name, at) => {
+    try {
+      const value = convert(row, name, setting, environment);
+      return value === undefined ? [] : namedValue(name, value);
+    } catch (error) {
+      if (!(error instanceof ContentError)) throw error;
+      if (row.isGuard === true && !isReplaced && at === 0)
+        findings.problems.push(`${name}: ${error.message}. Correct it, or set ${row.to} instead`);
+      else
+        findings.warnings.push(
+          `KubeMQ's variable ${name} is ignored, because as ${row.to} it ${error.message}`,
+        );
+      return [];
+    }
+  });
 }
 
 /** Throws ContentError. An invalid value under Polymq's own name is left for `loadConfig` to refuse. */

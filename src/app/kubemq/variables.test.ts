@@ -101,7 +101,7 @@ describe("KubeMQ's aliases", () => {
     );
     expect(config).toMatchObject({ log: { level: 'warn' }, connectors: { pubSub: { port: 2 } } });
     expect(warnings).toEqual([
-      expect.stringMatching(/GCP_PORT .* is set/),
+      expect.stringMatching(/GCP_PORT is 1\. connectors.pubSub.port .* counts/),
       expect.stringMatching(/FRAME_MAX .*8192/),
     ]);
   });

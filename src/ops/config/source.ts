@@ -1,4 +1,5 @@
 import { textOfPath, type Path, type Problem } from '../../input/files/problem.js';
+import { chooseValue, type NamedValue } from './rival-names.js';
 import type { Setting } from './setting.js';
 
 /** Where values come from; the first source that has a value wins. */
@@ -10,6 +11,8 @@ export interface Source {
   nameOf(setting: Setting, path?: Path): string;
   /** Problems that the source itself finds in the setting's value, such as a variable that is not set. */
   problemsOf?(setting: Setting): readonly Problem[];
+  /** The setting's value under each name that has one. Absent if the source has one name for each setting. */
+  namedValuesOf?(setting: Setting): readonly NamedValue[];
   /** Errors that concern no single setting: bad syntax, unknown keys. */
   readonly problems: readonly string[];
 }
@@ -23,12 +26,44 @@ export type SourceName =
   | 'dev profile'
   | 'default';
 
+/** A flag that stands for a value of a setting, as `--strict` does. */
+export interface Shorthand {
+  readonly flag: string;
+  readonly value: unknown;
+}
+
 /** Values given on the command line, by setting key. */
-export function flagSource(values: ReadonlyMap<string, unknown>): Source {
+export function flagSource(
+  values: ReadonlyMap<string, unknown>,
+  shorthands: ReadonlyMap<string, Shorthand> = new Map(),
+): Source {
+  return sourceWithNames(
+    'flag',
+    ({ key, flag }) =>
+      [{ flag, value: values.get(key) }, shorthands.get(key)].flatMap((one) =>
+        one?.value === undefined ? [] : namedValue(one.flag, one.value),
+      ),
+    ({ flag }) => flag,
+  );
+}
+
+export function namedValue(name: string, value: unknown): NamedValue {
+  return { value, nameOf: (path = []) => name + textOfPath(path) };
+}
+
+/** A source in which a setting can have several names. `usualNameOf` is for a setting that it does not have. */
+export function sourceWithNames(
+  name: SourceName,
+  namedValuesOf: (setting: Setting) => readonly NamedValue[],
+  usualNameOf: (setting: Setting) => string,
+): Source {
+  const chosen = (setting: Setting): NamedValue | undefined => chooseValue(setting, namedValuesOf(setting));
   return {
-    name: 'flag',
-    valueOf: (setting) => values.get(setting.key),
-    nameOf: (setting, path = []) => setting.flag + textOfPath(path),
+    name,
+    namedValuesOf,
+    valueOf: (setting) => chosen(setting)?.value,
+    nameOf: (setting, path = []) => chosen(setting)?.nameOf(path) ?? usualNameOf(setting) + textOfPath(path),
+    problemsOf: (setting) => chosen(setting)?.problems ?? [],
     problems: [],
   };
 }
@@ -50,16 +85,13 @@ export function isServiceLink(name: string, value: string): boolean {
 
 /** Environment variables. Empty ones, as Compose files write them, and Kubernetes service links count as not set. */
 export function environmentSource(environment: Readonly<Record<string, string | undefined>>): Source {
-  /** The first name that is set. */
-  const nameOf = (setting: Setting): string | undefined =>
-    [setting.environment, ...setting.otherEnvironments].find((name) => {
-      const value = environment[name] ?? '';
-      return value !== '' && !isServiceLink(name, value);
-    });
-  return {
-    name: 'environment',
-    valueOf: (setting) => environment[nameOf(setting) ?? ''],
-    nameOf: (setting, path = []) => (nameOf(setting) ?? setting.environment) + textOfPath(path),
-    problems: [],
-  };
+  return sourceWithNames(
+    'environment',
+    (setting) =>
+      [setting.environment, ...setting.otherEnvironments].flatMap((name) => {
+        const value = environment[name] ?? '';
+        return value === '' || isServiceLink(name, value) ? [] : namedValue(name, value);
+      }),
+    (setting) => setting.environment,
+  );
 }

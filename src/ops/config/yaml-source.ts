@@ -7,9 +7,10 @@ import { closestName, didYouMean } from '../../input/files/suggest.js';
 import { expandVariables, type Environment } from '../../input/files/variables.js';
 import { parseYaml, type YamlDocument } from '../../input/files/yaml.js';
 import { isTable } from '../../input/schemas/read.js';
+import type { NamedValue } from './rival-names.js';
 import { SettingKeys } from './setting-keys.js';
 import type { Setting } from './setting.js';
-import type { Source } from './source.js';
+import { sourceWithNames, type Source } from './source.js';
 
 /** A setting as the file gives it. */
 interface Entry extends ReturnType<typeof expandVariables> {
@@ -36,7 +37,8 @@ export function yamlSource(
     POLYMQ_CONFIG_DIR: { value: environment['POLYMQ_CONFIG_DIR'] || resolve(dirname(file)) },
   }) as Environment;
   const keys = new SettingKeys(settings);
-  const entries = new Map<string, Entry>();
+  // A key can be written twice, as `rest.port` and nested. The later one comes first.
+  const entries = new Map<string, readonly Entry[]>();
   const problems: string[] = [];
   const visit = (group: unknown, above: Path): void => {
     if (group === undefined || group === null) return;
@@ -50,7 +52,8 @@ export function yamlSource(
     for (const [name, value] of Object.entries(group)) {
       const path = [...above, name];
       const key = path.join('.');
-      if (keys.isSetting(key)) entries.set(key, { path, ...expandVariables(value, variables) });
+      if (keys.isSetting(key))
+        entries.set(key, [{ path, ...expandVariables(value, variables) }, ...(entries.get(key) ?? [])]);
       else if (keys.isGroup(key)) visit(value, path);
       else if (above.length > 0 || !isHolder(name, document, keys))
         problems.push(`${place(path)}: ${unknownKey(above, name, value, keys)}`);
@@ -64,22 +67,24 @@ export function yamlSource(
     if (other !== undefined) return sourceWithout([`${file}: ${other}`]);
   }
 
-  const keyOf = (setting: Setting): string =>
-    [setting.key, ...setting.otherKeys].find((key) => entries.has(key)) ?? setting.key;
-  return {
-    name: 'file',
-    valueOf: (setting) => {
-      const value = entries.get(keyOf(setting))?.value;
-      // A key without a value counts as not set, and so does `${NAME:-}` where the setting is not text.
-      return value === null || (setting.kind !== 'text' && asText(value) === '') ? undefined : value;
-    },
-    problemsOf: (setting) => entries.get(keyOf(setting))?.problems ?? [],
-    nameOf: (setting, path = []) => {
-      const key = keyOf(setting);
-      return `${key}${textOfPath(path)} (${place([...(entries.get(key)?.path ?? []), ...path])})`;
-    },
-    problems,
-  };
+  const namedValuesOf = (setting: Setting): readonly NamedValue[] =>
+    [setting.key, ...setting.otherKeys].flatMap((key) =>
+      (entries.get(key) ?? [])
+        .filter((entry) => isSet(setting, entry))
+        .map((entry, _, all) => {
+          const name = all.length > 1 ? entry.path.join(': ') : key;
+          return {
+            ...entry,
+            nameOf: (path = []) => `${name}${textOfPath(path)} (${place([...entry.path, ...path])})`,
+          };
+        }),
+    );
+  return { ...sourceWithNames('file', namedValuesOf, ({ key }) => key), problems };
+}
+
+/** A key without a value counts as not set, and so does `${NAME:-}` where the setting is not text. */
+function isSet({ kind }: Setting, { value }: Entry): boolean {
+  return value !== undefined && value !== null && (kind === 'text' || asText(value) !== '');
 }
 
 /** A file with a syntax error. If it belongs to another tool, that is the more likely cause. */

@@ -1,0 +1,60 @@
+// The several names of one setting: which there are, and the warnings when they disagree.
+import { describeDisagreement, disagree } from '../ops/config/rival-names.js';
+import type { Setting } from '../ops/config/setting.js';
+import type { Source } from '../ops/config/source.js';
+import { kubemqAliasesOf } from './kubemq/read-variables.js';
+import { valueAt } from './serving/connectors.js';
+import { SETTINGS, type Config } from './settings.js';
+
+/** Settings that give one thing as text and as a file. The text counts. */
+const TEXT_OR_FILE: readonly (readonly [text: string, file: string])[] = [
+  ['security.certData', 'security.certFilename'],
+  ['security.keyData', 'security.keyFilename'],
+  ['security.caData', 'security.caFilename'],
+  ['security.keyPassphrase', 'security.keyPassphraseFilename'],
+  ['authentication.jwtConfig.key', 'authentication.jwtConfig.filePath'],
+  ['authorization.policyData', 'authorization.filePath'],
+  ['nats.keyPassphrase', 'nats.keyPassphraseFilename'],
+];
+
+/**
+ * Every variable that `serve` reads for each setting, by the setting's key: the documented name first, then the older names and KubeMQ's.
+ * Some of KubeMQ's have another unit or format, and `AUTHENTICATION_CONFIG` supplies two settings.
+ */
+export function variableNamesBySetting(): ReadonlyMap<string, readonly string[]> {
+  return new Map(
+    SETTINGS.map((setting) => [
+      setting.key,
+      [...new Set([setting.environment, ...setting.otherEnvironments, ...kubemqAliasesOf(setting)])],
+    ]),
+  );
+}
+
+/** One warning for each setting whose names disagree within a level of precedence. `sources` are in the order of their rank. */
+export function disagreeingNames(sources: readonly Source[], config: Config): readonly string[] {
+  const levels = [...new Set(sources.map(({ name }) => name))].map((level) =>
+    sources.filter(({ name }) => name === level),
+  );
+  const winnerOf = (setting: Setting): string =>
+    sources.find((one) => one.valueOf(setting) !== undefined)?.nameOf(setting) ?? setting.environment;
+  const ofOneSetting = SETTINGS.flatMap((setting) => {
+    const values = levels
+      .map((level) => level.flatMap((source) => source.namedValuesOf?.(setting) ?? []))
+      .filter((rivals) => disagree(setting, rivals))
+      .flat();
+    // Two sources may read one variable.
+    const distinct = values.filter(
+      (one, at) => values.findIndex((other) => other.nameOf() === one.nameOf()) === at,
+    );
+    return distinct.length < 2 ? [] : describeDisagreement(setting, distinct, winnerOf(setting));
+  });
+  const ofTwoSettings = TEXT_OR_FILE.flatMap((keys) => {
+    const [text, file] = keys
+      .flatMap((key) => SETTINGS.filter((one) => one.key === key && valueAt(config, one.path) !== ''))
+      .map(winnerOf);
+    return file === undefined
+      ? []
+      : `${text} and ${file} are both set. ${text} counts, and the file is not read. Keep only one of them`;
+  });
+  return [...ofOneSetting, ...ofTwoSettings];
+}
