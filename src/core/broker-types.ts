@@ -98,7 +98,7 @@ export interface BrokerStats {
 /** A broker with its life cycle methods. Connectors see only `OwnBroker`. */
 export interface OpenBroker extends OwnBroker {
   readonly nodeLeases: NodeLeases;
-  readonly calls: Pick<CallOutcomes, 'of' | 'takeTurn'>;
+  readonly calls: Pick<CallOutcomes, 'of' | 'takeTurn' | 'failed'>;
   stats(): BrokerStats;
   /** The same value as in the stats, but cheap enough to read on every send. */
   readonly memoryBytes: number;

@@ -1,10 +1,11 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { passTime } from '../../../test/support/harness/finish.js';
 import { NO_PRODUCER } from '../../core/batch-types.js';
 import { channelName } from '../../core/channel-name.js';
-import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.js';
+import { BrokerError, NOT_ADMITTED, OUTCOME_UNKNOWN } from '../../core/errors.js';
 import { CONTROLLER_FENCE, ON_CONTROLLER, type NodeStream } from '../../core/ports/placement.js';
 import type { Delivery } from '../../core/queue-types.js';
+import { Admission } from '../../core/queue/enqueue/admission.js';
 import { Balancer } from '../partitions/balancer.js';
 import { batchOf } from '../../../test/support/core/batches.js';
 import {
@@ -28,6 +29,16 @@ import {
   WAIT_MS,
   type World,
 } from '../../../test/support/cluster/gateway-client.js';
+
+const TWO_RECORDS = {
+  kind: 'records',
+  count: 2,
+  maxTime: -1,
+  producerId: NO_PRODUCER,
+  producerEpoch: 0,
+  firstSequence: 0,
+  clientId: '',
+} as const;
 
 describe.each<[string, <T>(world: World, calls: () => Promise<T>) => Promise<T>]>([
   ['its link breaks', (w, calls) => w.interrupted(calls, () => w.gateway.bus.cut())],
@@ -78,18 +89,10 @@ describe.each<[string, <T>(world: World, calls: () => Promise<T>) => Promise<T>]
   it('an append and a batch', async () => {
     const world = await start();
     const { broker } = world;
-    const header = {
-      kind: 'records',
-      count: 2,
-      maxTime: -1,
-      producerEpoch: 0,
-      firstSequence: 0,
-      clientId: '',
-    } as const;
     const both = () =>
       Promise.all([
         broker.append([message('a', LOG)]),
-        broker.batches.append({ ...message('a', BATCHES), ...header, producerId: NO_PRODUCER }),
+        broker.batches.append({ ...message('a', BATCHES), ...TWO_RECORDS }),
       ]);
     expect(await during(world, both)).toMatchObject([[{ sequence: 1 }], { offset: 0 }]);
     expect(await both()).toMatchObject([[{ sequence: 2 }], { offset: 2 }]);
@@ -143,6 +146,71 @@ it('does not let a call overtake one whose write has failed, before its node kno
   );
   await later;
   expect(await ready()).toEqual(['old', 'a', 'b']);
+});
+
+describe('a repeated call that is refused again is not overtaken', () => {
+  const NO_ANSWER = new BrokerError('unavailable', 'NATS is not responding', OUTCOME_UNKNOWN);
+  const REFUSAL = new BrokerError('unavailable', 'No room', NOT_ADMITTED);
+
+  it.each<[string, (world: World, text: string) => Promise<unknown>, object]>([
+    ['a send', (w, text) => w.broker.send([message(text)]), [[{ sequence: 4 }], [{ sequence: 5 }]]],
+    ['an append', (w, text) => w.broker.append([message(text, LOG)]), [[{ sequence: 1 }], [{ sequence: 2 }]]],
+    [
+      'a commit',
+      ({ broker, faults, own }, text) => {
+        // A commit's entry is never lost, so it is repeated only if it has had to wait for its turn.
+        faults.failNextGroup = undefined;
+        vi.spyOn(own.broker.calls, 'takeTurn').mockReturnValueOnce(false);
+        return broker.commit({ sends: [message(text)] });
+      },
+      [{ sent: [{ sequence: 2 }] }, { sent: [{ sequence: 3 }] }],
+    ],
+    [
+      'a batch',
+      (w, text) => w.broker.batches.append({ ...message(text, BATCHES), ...TWO_RECORDS }),
+      [{ offset: 0 }, { offset: 2 }],
+    ],
+  ])('by %s that the leader admits in the same tick', async (_title, call, answers) => {
+    const world = await start();
+    await world.cluster.arrived();
+    world.faults.failNextGroup = NO_ANSWER;
+    const both = Promise.all([call(world, 'a'), call(world, 'b')]);
+    const admit = Reflect.get(Admission.prototype, 'admit');
+    let refusals = 1;
+    const spy = vi.spyOn(Admission.prototype, 'admit').mockImplementation(function (
+      this: Admission,
+      ...args
+    ) {
+      if (world.faults.failNextGroup === undefined && refusals-- > 0) throw REFUSAL;
+      return admit.apply(this, args);
+    });
+    onTestFinished(() => spy.mockRestore());
+    expect(await both).toMatchObject(answers);
+    expect(refusals).toBeLessThan(0);
+  });
+
+  it('by a later send, wherever the leader has refused it', async () => {
+    const { broker, cluster, faults, own, interrupted, gateway, ready } = await start();
+    await cluster.arrived();
+    faults.failNextGroup = NO_ANSWER;
+    const first = broker.send([message('a')]);
+    await vi.waitUntil(() => faults.failNextGroup === undefined, PATIENTLY);
+    const send = vi.spyOn(own.broker, 'send').mockRejectedValueOnce(REFUSAL);
+    await cluster.arrived();
+    let later: Promise<unknown> | undefined;
+    const sendLater = async () => {
+      await vi.waitUntil(() => send.mock.calls.length > 0, PATIENTLY);
+      later = broker.send([message('b')]);
+      await cluster.arrived();
+    };
+    await interrupted(
+      () => first,
+      () => gateway.bus.cut(),
+      sendLater,
+    );
+    await later;
+    expect(await ready()).toEqual(['old', 'a', 'b']);
+  });
 });
 
 it('does not confirm a repeated send that a full queue of another partition has refused', async () => {

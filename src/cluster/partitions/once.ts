@@ -70,6 +70,8 @@ export function once<T>(
       outcome.stored !== undefined || (caught as BrokerError).errorCode === 'outcome-unknown';
     if (!outcome.isInDoubt && !isInDoubt(caught)) throw caught;
     outcome.answer = undefined;
+    // A call that runs again takes no turn.
+    if (codec.runsAgain !== true) opened.broker.calls.failed(call, caught);
     throw asUnknown(caught);
   });
   outcome.answer = answer;

@@ -91,6 +91,7 @@ export class Appends {
     try {
       return this.#append(events, options);
     } catch (caught) {
+      this.#core.calls.failed(options.call, caught);
       return Promise.reject(BrokerError.from(caught));
     }
   }

@@ -204,6 +204,7 @@ export class QueueService {
       this.dispatcher.serveDirty();
       return sent;
     } catch (caught) {
+      this.#core.calls.failed(options.call, caught);
       return Promise.reject(BrokerError.from(caught));
     }
   }

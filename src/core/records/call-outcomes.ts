@@ -4,7 +4,7 @@ import type { CallNumber } from '../call-types.js';
 import type { Position } from '../ports/journal.js';
 import type { PendingOperation, Pipeline } from './pipeline.js';
 import { RecordType } from './records.js';
-import type { BrokerError } from '../errors.js';
+import { isOutage, type BrokerError } from '../errors.js';
 
 /** The most runs of nodes that a partition remembers. It forgets the one that has been silent for longest. */
 const CALL_SESSIONS_MAX = 256;
@@ -70,6 +70,16 @@ export class CallOutcomes {
     const hasTurn = session.turn >= call.number;
     this.#setDue(call, !hasTurn);
     return hasTurn;
+  }
+
+  /**
+   * Notes that a call which stores messages has failed. If it is in doubt, its node repeats it after any outage, so it keeps its turn.
+   * Call it in the tick of a refusal, because a smaller call in the same tick may be admitted.
+   */
+  failed(call: CallNumber | undefined, caught: unknown): void {
+    if (call === undefined || !isOutage(caught)) return;
+    const outcome = this.#sessions.get(call.session)?.calls.get(call.number);
+    if (outcome?.isInDoubt === true && outcome.stored === undefined) this.#setDue(call, true);
   }
 
   /** Adds a call's result to an open entry that is written again until it is durable. */

@@ -1,5 +1,4 @@
 import { realTime } from '../../../base/clock.js';
-import { rejecting } from '../../../base/rejecting.js';
 import type {
   BatchDescribeRequest,
   BatchLogDescription,
@@ -79,7 +78,12 @@ export class BatchService implements BatchLogs {
   }
 
   append(batch: NewBatch): Promise<BatchOutcome> {
-    return rejecting(() => this.#append(batch));
+    try {
+      return this.#append(batch);
+    } catch (caught) {
+      this.#core.calls.failed(batch.call, caught);
+      return Promise.reject(BrokerError.from(caught));
+    }
   }
 
   #append(batch: NewBatch): Promise<BatchOutcome> {

@@ -47,7 +47,7 @@ export class Commits {
     const { sends = [] } = commit;
     const awaited = new Set<DedupEntry>();
     for (;;) {
-      const plan = this.#planner.plan(commit);
+      const plan = this.#plan(commit);
       const obstacle =
         this.#earlyDeliveryIn(plan) ??
         this.#parts.admission.deletionToAwait(plan.admitted.form, sends) ??
@@ -55,6 +55,15 @@ export class Commits {
       if (obstacle === undefined) return this.#carryOut(plan, commit);
       await obstacle;
       if (!this.#core.leadership.held) throw notLeader();
+    }
+  }
+
+  #plan(commit: Commit): CommitPlan {
+    try {
+      return this.#planner.plan(commit);
+    } catch (caught) {
+      this.#core.calls.failed(commit.call, caught);
+      throw caught;
     }
   }
 
