@@ -145,7 +145,7 @@ export const CALLS = {
       const lock = request.lock && plainLock(request.lock);
       return { ...sentFields(PARKED_REQUEST, request), dispatchMode, lock };
     },
-    run: ({ partition }, request) => partition.receiveParked(request),
+    run: (leader, request) => leader.receiving(() => leader.partition.receiveParked(request)),
     write: (w, deliveries, _names, leader) => leader.writeReceived(w, deliveries),
     read(r, attachment, [{ channel, sequences, dispatchMode }]) {
       const deliveries = attachment.readDeliveries(r);

@@ -1,4 +1,4 @@
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MemoryCluster } from '../../../test/support/cluster/memory-cluster.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
@@ -7,10 +7,11 @@ import { COMMITS, useStoreFeature } from '../../core/ports/store-features.js';
 
 const channel = 'q' as ChannelName;
 const OTHER = 'other' as ChannelName;
+const ENDLESS = { kind: 'lease', leaseMs: 0 } as const;
 const NEXT = { channel, lockMs: 3_600_000, waitMs: 3_600_000 };
 
 const receive = (broker: Broker, lock: GroupLock, waitMs = 0) =>
-  broker.receive({ channel, lock, max: 10, waitMs, dispatchMode: { kind: 'lease', leaseMs: 0 } });
+  broker.receive({ channel, lock, max: 10, waitMs, dispatchMode: ENDLESS });
 
 /** The second node leads the queue, and the third has locked its only group and received its message. */
 async function lockedThroughGateway() {
@@ -67,5 +68,42 @@ describe('a group lock in a cluster', () => {
       outcome: 'ack' as const,
     }));
     await expect(gateway.broker.commit({ settlements })).rejects.toThrow('different partitions');
+  });
+});
+
+describe('a receive whose link breaks while it waits at the leader', () => {
+  async function repeated<T>(
+    { cluster, leader, gateway }: Awaited<ReturnType<typeof lockedThroughGateway>>,
+    call: () => Promise<T>,
+  ): Promise<T> {
+    const { access, own } = leader.node;
+    const isCurrent = vi.spyOn(access, 'isCurrent', 'get').mockReturnValue(false);
+    const attachments = vi.spyOn(own.get(1)!, 'reclaim');
+    const answer = call();
+    await cluster.arrived();
+    gateway.bus.cut();
+    await vi.waitUntil(() => attachments.mock.calls.length > 0, { timeout: 15_000, interval: 2 });
+    await cluster.arrived();
+    isCurrent.mockRestore();
+    own.get(1)!.admitWaiting();
+    return answer;
+  }
+
+  it('gets the first message, and not the one after that of its lost attempt', async () => {
+    const world = await lockedThroughGateway();
+    const { gateway, lock } = world;
+    await gateway.broker.send(['y', 'z'].map((text) => ({ channel: lock.group, body: Buffer.from(text) })));
+    const request = { channel, lock, max: 1, waitMs: 0, dispatchMode: ENDLESS };
+    expect(await repeated(world, () => gateway.broker.receive(request))).toMatchObject([{ sequence: 2 }]);
+  });
+
+  it('gets its parked message', async () => {
+    const world = await lockedThroughGateway();
+    const { gateway, lock, token } = world;
+    await gateway.broker.commit({ settlements: [{ token, outcome: 'park', cause: 'failed' }] });
+    const request = { channel, lock, sequences: [1], dispatchMode: ENDLESS };
+    expect(await repeated(world, () => gateway.broker.receiveParked(request))).toMatchObject([
+      { sequence: 1 },
+    ]);
   });
 });

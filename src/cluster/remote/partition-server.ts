@@ -1,9 +1,16 @@
 import type { Log } from '../../base/log.js';
 import { NotHere, type LedPartition } from '../partitions/partition.js';
 import type { Links } from './links.js';
+import { LostReceives } from './lost-receives.js';
 import { PARTITION_SERVICE } from './protocol.js';
 import { ServedPartition } from './served-partition.js';
 import type { HolderChecks } from '../holder-checks.js';
+
+/** What the attachments of one partition share. */
+interface Attached {
+  readonly attachments: Set<ServedPartition>;
+  readonly lostReceives: LostReceives;
+}
 
 /**
  * Lets other nodes attach to the partitions that this node leads. Returns a function that stops serving and ends all
@@ -19,25 +26,25 @@ export function servePartitions(parts: {
 }): () => void {
   const { links } = parts;
   const sent = { batches: 0 };
-  const attached = new Map<LedPartition, Set<ServedPartition>>();
+  const attached = new Map<LedPartition, Attached>();
   /** Waits once for each partition to end. A wait for each attachment would leak, because the promise outlives them. */
-  const watch = (partition: LedPartition): Set<ServedPartition> => {
-    const sessions = new Set<ServedPartition>();
-    attached.set(partition, sessions);
+  const watch = (partition: LedPartition): Attached => {
+    const shared = { attachments: new Set<ServedPartition>(), lostReceives: new LostReceives() };
+    attached.set(partition, shared);
     void partition.ended.then(() => {
       attached.delete(partition);
-      for (const served of sessions) served.partitionEnded();
+      for (const served of shared.attachments) served.partitionEnded();
     });
-    return sessions;
+    return shared;
   };
   const unserve = links.serveSessions(PARTITION_SERVICE, (session, r) => {
     const partition = parts.partitionOf(r.varint());
     if (partition === undefined) throw new NotHere();
-    const attachments = attached.get(partition) ?? watch(partition);
-    return new ServedPartition({ ...parts, partition, session, clock: links.clock, attachments, sent });
+    const shared = attached.get(partition) ?? watch(partition);
+    return new ServedPartition({ ...parts, ...shared, partition, session, clock: links.clock, sent });
   });
   return () => {
     unserve();
-    for (const sessions of attached.values()) for (const served of sessions) served.leaving();
+    for (const { attachments } of attached.values()) for (const served of attachments) served.leaving();
   };
 }

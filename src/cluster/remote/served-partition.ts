@@ -30,6 +30,7 @@ import type { CallNumber } from '../../core/call-types.js';
 import type { LeaseHolder } from '../../core/reclaim-types.js';
 import type { Patience } from '../held-calls.js';
 import { requeue } from '../../core/lease-ends.js';
+import type { LostReceives } from './lost-receives.js';
 import type { HolderChecks } from '../holder-checks.js';
 
 type AnswerWriter<T> = (w: ByteWriter, value: T, names: NamesOut) => void;
@@ -54,6 +55,7 @@ interface Parts extends Patience {
   readonly log: Log;
   /** The partition's attachments. This one adds itself, and stays until its consumers have ended. */
   readonly attachments: Set<ServedPartition>;
+  readonly lostReceives: LostReceives;
   readonly isMember: (node: string) => boolean;
   readonly holders: Pick<HolderChecks, 'causeOfExpiry'>;
 }
@@ -71,6 +73,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   readonly #parts: Parts;
   readonly #names = new NamesIn();
   readonly #waits = new NumberMap<AbortController>();
+  readonly #receives = new Set<Promise<unknown>>();
   readonly #subscriptions: ServedSubscriptions;
   readonly locks: TrackedLocks;
   #lastCall = UNANSWERED;
@@ -174,6 +177,22 @@ export class ServedPartition implements SessionListener, ConsumerHost {
       this.partition.settle({ tokens, settlement: requeue('unsent') }),
     );
     this.#answer(UNANSWERED, settled, answers.writeSettled);
+    this.#noteRequeue(settled);
+  }
+
+  /** Runs a call whose answer is written by `writeReceived`. */
+  receiving(start: () => Promise<readonly Delivery[]>): Promise<readonly Delivery[]> {
+    const answer = this.#parts.lostReceives.after(this.#node ?? '', start);
+    const end = (): void => void this.#receives.delete(answer);
+    this.#receives.add(answer);
+    answer.then(end, end);
+    return answer;
+  }
+
+  /** If the requeue fails, the next leader requeues what nobody reclaims. */
+  #noteRequeue(settled: Promise<unknown>): void {
+    this.#requeued = Promise.allSettled([this.#requeued, settled]).then(() => undefined);
+    this.#parts.lostReceives.add(this.#node ?? '', this.#requeued);
   }
 
   #call(kind: number, id: number, r: ByteReader, call: CallNumber | undefined): void {
@@ -310,7 +329,11 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   #receive(id: number, r: ByteReader): void {
     const request = readReceive(r, this.#names);
     if (request.waitMs > 0) request.signal = this.#signalOf(id);
-    this.#answer(id, this.partition.receive(request), this.writeReceived);
+    this.#answer(
+      id,
+      this.receiving(() => this.partition.receive(request)),
+      this.writeReceived,
+    );
   }
 
   /** The signal of a waiting call. It fires when the caller aborts the call or leaves. */
@@ -399,6 +422,9 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   #endWaits(): void {
     for (const wait of this.#waits.values()) wait.abort();
     this.#subscriptions.closeAll();
+    if (this.#receives.size === 0) return;
+    const requeued = Promise.allSettled(this.#receives).then(() => this.#requeued);
+    this.#parts.lostReceives.add(this.#node ?? '', requeued);
   }
 
   /**
@@ -416,11 +442,8 @@ export class ServedPartition implements SessionListener, ConsumerHost {
       ({ attachment, batch = 0 }: Holder, isEndless) =>
         attachment === this && (isEndless || batch > received),
     );
-    // If it fails, the next leader requeues what nobody reclaims.
     if (tokens.length > 0)
-      this.#requeued = this.partition
-        .settle({ tokens, settlement: requeue('interrupted') })
-        .catch(() => undefined);
+      this.#noteRequeue(this.partition.settle({ tokens, settlement: requeue('interrupted') }));
     void this.locks.releaseAll();
   }
 

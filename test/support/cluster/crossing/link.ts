@@ -6,6 +6,7 @@ import { decodeChanges, encodeChanges, factFrames } from '../../../../src/cluste
 import { withFeatures } from '../../../../src/cluster/features.js';
 import type { Partition } from '../../../../src/cluster/partitions/partition.js';
 import type { SessionListener } from '../../../../src/cluster/remote/link.js';
+import { LostReceives } from '../../../../src/cluster/remote/lost-receives.js';
 import { attachPartition } from '../../../../src/cluster/remote/remote-partition.js';
 import { ServedPartition } from '../../../../src/cluster/remote/served-partition.js';
 import { MessageView } from '../../../../src/core/message-codec.js';
@@ -79,6 +80,7 @@ export async function callLeader(
       session: sessionTo(() => listener, bytes),
       sent: { batches: 0 },
       attachments: new Set(),
+      lostReceives: new LostReceives(),
       clock: new ManualClock(),
       log: silentLog,
     } as never);
