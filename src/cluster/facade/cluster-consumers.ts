@@ -4,10 +4,11 @@ import { BrokerError } from '../../core/errors.js';
 import type { Consumer, ConsumeRequest } from '../../core/queue-types.js';
 import type { Catalog } from '../catalog/catalog.js';
 import type { ChannelRecord } from '../catalog/records.js';
-import type { Member } from '../contract.js';
+import type { Coordinator, Member } from '../contract.js';
 import { pause } from '../held-calls.js';
 import { LateConsumer } from '../partitions/late-readers.js';
-import { NotHere, type ConsumerPlace } from '../partitions/partition.js';
+import { NotHere } from '../partitions/partition.js';
+import { KeptPlace } from './kept-place.js';
 import type { Holdings } from './holdings.js';
 import type { Call } from './route.js';
 
@@ -17,6 +18,7 @@ const CONSUME_RETRY_MS = 100;
 export interface ClusterConsumersParts {
   readonly catalog: Catalog;
   readonly holdings: Holdings;
+  readonly coordinator: Pick<Coordinator, 'leaseTerm'>;
   /** Makes a call on the leader of a queue. */
   readonly at: (queue: ChannelName, call: Call<void>) => Promise<void>;
   readonly isStopping: () => boolean;
@@ -49,10 +51,10 @@ export class ClusterConsumers {
   }
 
   consume(request: ConsumeRequest, record: ChannelRecord): Consumer {
-    const { catalog, at, isStopping, clock } = this.#parts;
+    const { catalog, at, isStopping, clock, coordinator } = this.#parts;
     const { channel } = request;
     const consumers = (this.#byPartition[record.partition] ??= new Set());
-    let place: ConsumerPlace = { id: ++this.#lastId, since: clock.now() };
+    const kept = new KeptPlace({ id: ++this.#lastId, since: clock.now() }, coordinator);
     let last: BrokerError | undefined;
     let refusal = undefined as BrokerError | undefined;
     const consumer: LateConsumer = new LateConsumer(request, {
@@ -63,7 +65,7 @@ export class ClusterConsumers {
           if (catalog.find('queue', channel)?.incarnation !== record.incarnation)
             throw new BrokerError('not-found', `Queue '${channel}' does not exist`);
           try {
-            begin((next) => partition.consume({ ...this.#tracked(next, record, leader), place }));
+            begin((next) => kept.consume(partition, this.#tracked(next, record, leader)));
           } catch (error) {
             throw (refusal = BrokerError.from(error));
           }
@@ -71,7 +73,7 @@ export class ClusterConsumers {
       },
       goesOn: (reason) => {
         last = reason;
-        place = { ...place, wasActive: consumer.active };
+        kept.detached(consumer.active);
         return reason.kind === 'unavailable' && !isStopping();
       },
       onEnd: () => consumers.delete(consumer),

@@ -4,6 +4,7 @@ import { deferred } from '../../base/deferred.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { ConsumeRequest, Delivery, QueueSettings } from '../../core/queue-types.js';
 import { ServedConsumer } from '../remote/served-consumer.js';
+import { ServedPartition } from '../remote/served-partition.js';
 import { batchOf } from '../../../test/support/core/batches.js';
 import { createWindow, lease, settle, sharingFormat, WINDOW } from '../../../test/support/core/windows.js';
 
@@ -130,6 +131,44 @@ describe.each([
     await first.has('a', 'b');
     await vi.waitFor(() => expect(intruder.ends).toEqual(['forbidden']), PATIENTLY);
     expect(first.ends).toEqual([]);
+  });
+});
+
+describe('an exclusive consumer keeps its place at the next leader against an older one', () => {
+  async function expectToStay(world: Awaited<ReturnType<typeof start>>, older: { ends: string[] }) {
+    const { other, events, fill } = world;
+    const startedAt = Date.now();
+    await vi.waitUntil(() => Date.now() > startedAt, PATIENTLY);
+    const newer = consume(other, { exclusive: true });
+    await other.broker.refresh([channel]);
+    await events['a crash']();
+    await vi.waitUntil(() => older.ends.length + newer.ends.length > 0, PATIENTLY);
+    expect([older.ends, newer.ends]).toEqual([['forbidden'], []]);
+    await fill('a');
+    await newer.has('a');
+  }
+
+  it('whose node was given up', async () => {
+    const world = await start();
+    const served = vi.spyOn(ServedConsumer.prototype, 'grant');
+    onTestFinished(() => served.mockRestore());
+    const older = consume(world.gateway, { exclusive: true });
+    await world.counts();
+    older.consumer.grant(1);
+    await vi.waitUntil(() => served.mock.contexts.length > 0, PATIENTLY);
+    Object.assign(world.gateway.coordinator.leaseTerm, { term: 2 });
+    (served.mock.contexts[0] as ServedConsumer).cancel();
+    await expectToStay(world, older);
+  });
+
+  it('whose request has not reached the former leader', async () => {
+    const world = await start();
+    await world.counts();
+    const lost = vi.spyOn(ServedPartition.prototype, 'message').mockReturnValue();
+    const older = consume(world.gateway, { exclusive: true });
+    await world.cluster.arrived();
+    lost.mockRestore();
+    await expectToStay(world, older);
   });
 });
 

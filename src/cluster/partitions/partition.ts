@@ -50,7 +50,7 @@ export interface ClaimAnswer {
 export interface ConsumerPlace {
   /** Unique on its node. */
   readonly id: number;
-  /** Unix ms at which it began. */
+  /** Unix ms at which it began. See also `UNCERTAIN_RANK`. */
   readonly since: number;
   /** See `Consumer.active`. Absent when it attaches for the first time. */
   readonly wasActive?: boolean;

@@ -5,6 +5,8 @@ import type { LeaseToken } from '../../core/queue-types.js';
 
 /** Added to the Unix time at which a standby consumer began, so that it comes after all active ones. */
 const STANDBY_RANK = 2 ** 50;
+/** What its own node adds for an active consumer that may have lost its place, so that it comes between the two. */
+export const UNCERTAIN_RANK = STANDBY_RANK / 2;
 
 export interface TakeOverParts extends Patience {
   readonly leases: NodeLeases;

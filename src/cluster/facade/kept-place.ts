@@ -1,0 +1,41 @@
+import type { Consumer, ConsumeRequest } from '../../core/queue-types.js';
+import type { Coordinator } from '../contract.js';
+import type { ConsumerPlace, Partition } from '../partitions/partition.js';
+import { UNCERTAIN_RANK } from '../partitions/take-over.js';
+
+/**
+ * The place that one consumer claims at each leader of its queue. The claim is certain only if a leader has accepted the consumer in
+ * this node's present term. Otherwise that leader may have given the place to a younger consumer, which must keep it.
+ */
+export class KeptPlace {
+  readonly #coordinator: Pick<Coordinator, 'leaseTerm'>;
+  #place: ConsumerPlace;
+  #acceptedInTerm: number | undefined;
+
+  constructor(place: ConsumerPlace, coordinator: Pick<Coordinator, 'leaseTerm'>) {
+    this.#place = place;
+    this.#coordinator = coordinator;
+  }
+
+  consume(partition: Partition, request: ConsumeRequest): Consumer {
+    const place = this.#place;
+    const { term } = this.#coordinator.leaseTerm;
+    if (this.#acceptedInTerm === term) return partition.consume({ ...request, place });
+    const since = place.since + (place.wasActive === true ? UNCERTAIN_RANK : 0);
+    const consumer = partition.consume({ ...request, place: { ...place, since } });
+    // A leader answers only to refuse a consumer. It does that before it answers the next call.
+    partition.stats([]).then(
+      () => {
+        if (this.#place === place) this.#acceptedInTerm = term;
+      },
+      // The place stays uncertain.
+      () => undefined,
+    );
+    return consumer;
+  }
+
+  /** Call when the consumer has lost its leader or its link, or was refused. */
+  detached(wasActive: boolean): void {
+    this.#place = { ...this.#place, wasActive };
+  }
+}
