@@ -71,6 +71,26 @@ describe('a stream between two nodes', () => {
     network = new Network();
   });
 
+  it('fails with its next chunk if the other node has dropped it unnoticed', async () => {
+    const [here] = await network.open();
+    network.loses = ({ kind }) => kind === FrameKind.fail;
+    network.b.keepOnly([]);
+    network.loses = () => false;
+    const errors: unknown[] = [];
+    here.read().catch((error: unknown) => errors.push(error));
+    await here.write(Buffer.from('a'));
+    await new Promise((resolve) => setImmediate(resolve));
+    expect(errors).toMatchObject([{ kind: 'unavailable' }]);
+  });
+
+  it('fails with the first probe if its acceptance was lost', async () => {
+    network.loses = ({ kind }) => kind === FrameKind.opened;
+    const errors: unknown[] = [];
+    network.open().catch((error: unknown) => errors.push(error));
+    await network.pass(2 * BUS_LIMITS.probeMs);
+    expect(errors).toMatchObject([{ kind: 'unavailable' }]);
+  });
+
   it('stays open as long as no frame is lost', async () => {
     const [here, there] = await network.open();
     for (let i = 0; i < 20; i++) {

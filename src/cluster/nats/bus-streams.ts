@@ -41,7 +41,7 @@ interface Endpoint {
 /**
  * All streams of this node, whichever node opened them. NATS may lose messages when any connection on their path
  * breaks, and neither node notices if that connection is between two servers. So frames are numbered: the next frame
- * reveals a gap, and a periodic probe reveals the loss of the last frame. A probe also fails a stream that the other
+ * reveals a gap, and a periodic probe reveals the loss of the last frame. A probe or a chunk also fails a stream that the other
  * node has forgotten.
  */
 export class BusStreams {
@@ -158,7 +158,8 @@ export class BusStreams {
   onFrame(frame: Frame): void {
     this.#silentIntervals.delete(frame.sender);
     const endpoint = this.#streams.get(keyOf(frame));
-    if (endpoint === undefined && frame.kind === FrameKind.probe)
+    const endsChunk = frame.kind === FrameKind.data && frame.last;
+    if (endpoint === undefined && (frame.kind === FrameKind.probe || endsChunk))
       this.#sender.sendFailure(
         frame,
         new BrokerError('unavailable', 'The stream no longer exists on the other node'),
@@ -179,7 +180,9 @@ export class BusStreams {
         endpoint.stream.credited(Buffer.from(frame.payload).readUInt32LE(0));
         return;
       case FrameKind.probe:
+        // The other end probes only a stream that it has accepted.
         if (
+          endpoint.opening !== undefined ||
           frame.part !== endpoint.nextPart ||
           Buffer.from(frame.payload).readDoubleLE(0) !== endpoint.creditReceived
         )
