@@ -159,7 +159,7 @@ export class AmqpCluster {
       replies: (replies) => this.replies.answer(replies),
       report: (report, from) => reports.take(from, report),
       'send-report': (_, from) => reports.sendTo(from, reports.own()),
-      shovel: ([action, key]) => shovels[action](key).then(() => reports.own()),
+      shovel: ([action, key], from) => shovels[action](key).then(() => reports.answerTo(from)),
       figures: async ({ query, wants }) => ({
         clients: (await loadApi()).ownClients(new URLSearchParams(query), wants),
         counters: this.stats.ownCounters(),

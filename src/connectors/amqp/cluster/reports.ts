@@ -21,6 +21,8 @@ export class Reports implements NodeReports {
   readonly #received = new Map<string, Report>();
   /** The report that each node has, as JSON. */
   readonly #sent = new Map<string, string>();
+  /** The nodes that have yet to answer a request for their report. */
+  readonly #asked = new Set<string>();
   #isDue = false;
 
   constructor(nodes: NodeList, parts: ReportsParts) {
@@ -79,6 +81,22 @@ export class Reports implements NodeReports {
     const text = JSON.stringify(report);
     for (const node of listed)
       if (node !== self && (this.#sent.get(node) ?? EMPTY) !== text) void this.sendTo(node, report);
+    for (const node of listed) if (node !== self && !this.#received.has(node)) void this.#askFor(node);
+  }
+
+  /** A node sends its report only when that changes, so it does not know that this node has dropped one while it was not listed here. */
+  async #askFor(node: string): Promise<void> {
+    if (this.#asked.has(node)) return;
+    this.#asked.add(node);
+    // The next tick asks again.
+    await NODE_CALLS.ask(this.#nodes.peers, node, ['send-report', null]).catch(() => undefined);
+    this.#asked.delete(node);
+  }
+
+  /** For a node that takes the report from an answer. That may be lost or late, so it gets the next report in any case. */
+  answerTo(node: string): Report {
+    this.#sent.set(node, '');
+    return this.own();
   }
 
   async sendTo(node: string, report: Report): Promise<void> {
