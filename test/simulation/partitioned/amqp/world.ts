@@ -5,6 +5,7 @@ import '../../../../src/connectors/amqp/management/api.js';
 import '../../../../src/connectors/amqp/protocol.js';
 import '../../../../src/connectors/amqp/shovels/shovel.js';
 import '../../../../src/connectors/gcp/registry/catalog.js';
+import { ClusterBroker } from '../../../../src/cluster/facade/cluster-broker.js';
 import { CLUSTER_LIMITS } from '../../../../src/connectors/amqp/cluster/limits.js';
 import { AMQP_LIMITS } from '../../../../src/connectors/amqp/config.js';
 import { AmqpServer } from '../../../../src/connectors/amqp/server.js';
@@ -72,6 +73,8 @@ export class AmqpWorld extends PartitionedWorld {
   /** By partition, the epoch of its latest leader. */
   readonly #epochs: number[] = [];
   readonly #gone = new Set<Host>();
+  /** The sends that have no outcome yet. They outlive their connections. */
+  readonly #sends = new Map<Promise<unknown>, ClusterBroker>();
   #change = signal();
 
   constructor(options: AmqpWorldOptions) {
@@ -103,6 +106,7 @@ export class AmqpWorld extends PartitionedWorld {
     // Small, so that several batches wait for a partition's next leader.
     this.#runtime.replace(AMQP_LIMITS, 'batchMessages', 2 + (this.seed % 7));
     this.#watchServers();
+    this.#watchSends();
     watchEarlyDispatch(this, this.#runtime);
     try {
       this.tell(`${this.weather}: ${this.#workloads.map(({ constructor }) => constructor.name).join(', ')}`);
@@ -270,6 +274,26 @@ export class AmqpWorld extends PartitionedWorld {
     });
   }
 
+  #watchSends(): void {
+    const send = Reflect.get(ClusterBroker.prototype, 'send');
+    const sends = this.#sends;
+    this.#runtime.replace(ClusterBroker.prototype, 'send', function (this: ClusterBroker, ...args) {
+      const answer = send.apply(this, args);
+      const end = (): void => void sends.delete(answer);
+      sends.set(answer, this);
+      answer.then(end, end);
+      return answer;
+    });
+  }
+
+  /** An unconfirmed publish may still be stored, so the last checks can count messages only when these sends have ended. */
+  async #awaitSends(): Promise<void> {
+    const open = [...this.#sends];
+    const isOpenAt = ({ member }: Host): boolean =>
+      open.some(([answer, broker]) => broker === member.node.broker && this.#sends.has(answer));
+    await this.#until(() => (this.serving.some(isOpenAt) ? 'a send has no outcome' : undefined));
+  }
+
   async #setUp(): Promise<void> {
     this.machines.forEach((_, i) => this.start(i));
     await this.#until(() =>
@@ -290,6 +314,7 @@ export class AmqpWorld extends PartitionedWorld {
     await this.#until(() => this.unhealthy() ?? (this.faults.areOver ? undefined : 'a fault goes on'));
     await this.passMs(this.network.lastArrivalAt - this.time.now);
     await this.#until(() => this.#unanswered());
+    await this.#awaitSends();
     await this.#awaitMessages();
     await this.#complete('the last checks', () =>
       Promise.all(this.#workloads.map(async (one) => one.check?.())),
