@@ -9,6 +9,7 @@ import type { Journal } from '../core/ports/journal.js';
 import type { MessageEvents } from '../core/ports/observer.js';
 import type { Phase } from '../ops/health.js';
 import type { TestApi } from '../ops/test-api/test-api.js';
+import type { ConfigWatch } from './reload/config-watch.js';
 import type { PublicBroker, PublicPlacement } from './released-names.js';
 import type { Config } from './settings.js';
 
@@ -51,6 +52,8 @@ export interface InstanceParts {
   readonly isPatient?: boolean;
   /** The same object for all instances of one process, so that a node which has served is never refused when it joins again. */
   readonly passedCheck?: PassedCheck;
+  /** Absent if the configuration comes from a program. */
+  readonly configWatch?: ConfigWatch;
   /** Wait for NATS at the first start too. By default an unreachable NATS is an error, because a library's caller sees no log. */
   readonly waitsForNats?: boolean;
   /** Called when a cluster node starts to forward connections to the leader. */

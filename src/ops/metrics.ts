@@ -27,6 +27,8 @@ export interface MetricsSources extends QueueSources {
   readonly version: string;
   readonly memory?: MemoryAccount;
   readonly storageQuotas?: StorageQuotas | undefined;
+  /** The keys of the settings whose changes wait for a restart. */
+  readonly restartNeeded?: () => readonly string[];
   readonly drops?: ReadonlyMap<string, number>;
 }
 
@@ -54,6 +56,11 @@ export function createMetrics(sources: MetricsSources): Metrics {
   connectorMetrics(metrics, () => statuses);
   securityMetrics(metrics, sources.security);
   certificateMetrics(metrics, sources.certificates);
+  metrics.gauge(
+    'restart_needed',
+    '1 if a changed setting or file of this node needs a restart, otherwise 0.',
+    () => Math.min(1, sources.restartNeeded?.().length ?? 0),
+  );
   if (sources.cluster !== undefined) clusterMetrics(metrics, sources.cluster);
   processMetrics(metrics, delay, sources.version);
 

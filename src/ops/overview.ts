@@ -8,7 +8,10 @@ import type { Json } from './api/responses/json.js';
 const STATES = ['ready', 'delayed', 'inFlight', 'bytes'] as const;
 const EVENTS = ['sent', 'delivered', 'acknowledged', 'expired', 'deadLettered'] as const;
 
-export type OverviewSources = Pick<MetricsSources, 'journal' | 'connectors' | 'version' | 'holdsState'> & {
+export type OverviewSources = Pick<
+  MetricsSources,
+  'journal' | 'connectors' | 'version' | 'holdsState' | 'restartNeeded'
+> & {
   readonly stats: () => Pick<BrokerStats, 'resourceAlarm'>;
 };
 
@@ -31,6 +34,7 @@ export async function overviewOf(sources: OverviewSources, broker: Broker): Prom
   await inSlices(broker.channelNames('log'), () => logs++);
   const { resourceAlarm } = sources.stats();
   const { usedBytes, freeBytes } = sources.journal.space();
+  const restartNeeded = sources.restartNeeded?.() ?? [];
   return {
     version: sources.version,
     uptimeSeconds: Math.floor(process.uptime()),
@@ -44,6 +48,7 @@ export async function overviewOf(sources: OverviewSources, broker: Broker): Prom
     memoryBytes: process.memoryUsage.rss(),
     store: { usedBytes, freeBytes },
     ...(resourceAlarm === undefined ? {} : { refuses: resourceAlarm }),
+    ...(restartNeeded.length > 0 && { restartNeeded }),
   };
 }
 

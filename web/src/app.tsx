@@ -60,6 +60,9 @@ function Console({ onRefused }: { readonly onRefused: () => void }) {
       <Sidebar current={listOf(route.page)?.page ?? route.page} version={data?.version} />
       <main ref={main} tabIndex={-1}>
         <Failure error={overview.error} />
+        {data?.restartNeeded !== undefined && (
+          <Alert tone="warning">These changed settings need a restart: {data.restartNeeded.join(', ')}</Alert>
+        )}
         {data?.refuses !== undefined && (
           <Alert tone="error">The broker is rejecting new messages: {data.refuses}</Alert>
         )}

@@ -87,6 +87,12 @@ function variableWarnings(environment: Terminal['environment']): readonly Config
   }));
 }
 
+/** The files from which `configOf` reads settings. */
+export function configPathsOf(command: Command, { environment }: Terminal): readonly string[] {
+  const file = (command.getOptionValue('config') as string | undefined) ?? environment['POLYMQ_CONFIG'] ?? '';
+  return [...(file === '' ? [] : [file]), ...importRequestOf(command, environment).files];
+}
+
 /** The configuration a command was given. Rejects with CommandFailure with one line per problem. */
 export async function configOf(
   command: Command,

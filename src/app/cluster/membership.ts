@@ -35,6 +35,9 @@ import { waitToJoin } from './wait-to-join.js';
 import { noteInterrupted } from '../../transport/net/close-cause.js';
 import { holderOf } from '../../base/memory/holder.js';
 
+/** A heartbeat must fit into 4 KiB, so it names only this many of the settings that need a restart. */
+const RESTART_KEYS_MAX = 10;
+
 type MembershipParts = InstanceParts & {
   readonly serving: Serving;
   readonly election: ControllerElection;
@@ -156,7 +159,11 @@ export class Membership {
 
   /** The membership's part in this node's heartbeat. */
   about(): MemberAbout {
-    return this.#forwardedConnections > 0 ? { forwardedConnections: this.#forwardedConnections } : {};
+    const keys = this.#parts.configWatch?.restartNeeded ?? [];
+    return {
+      ...(this.#forwardedConnections > 0 && { forwardedConnections: this.#forwardedConnections }),
+      ...(keys.length > 0 && { restartNeeded: keys.slice(0, RESTART_KEYS_MAX).join() }),
+    };
   }
 
   async prepareForwarding(): Promise<StandbyListeners> {
@@ -240,12 +247,14 @@ export class Membership {
 
 function memberStatusOf(
   member: Member,
-): ControllerReport & Pick<ClusterStatus['members'][number], 'clockOffsetMs' | 'forwardedConnections'> {
-  const { clockOffsetMs: offsetMs, forwardedConnections } = member.about ?? {};
+): ControllerReport &
+  Pick<ClusterStatus['members'][number], 'clockOffsetMs' | 'forwardedConnections' | 'restartNeeded'> {
+  const { clockOffsetMs: offsetMs, forwardedConnections, restartNeeded } = member.about ?? {};
   return {
     ...controllerReportOf(member),
     ...(typeof offsetMs === 'number' && { clockOffsetMs: Math.round(offsetMs) }),
     ...(typeof forwardedConnections === 'number' && { forwardedConnections }),
+    ...(typeof restartNeeded === 'string' && { restartNeeded: restartNeeded.split(',') }),
   };
 }
 

@@ -123,7 +123,7 @@ export function createApiPort(parts: ApiPortParts): { server: ApiServer; stop: (
   };
 }
 
-function metricsSources({ node, routes, sources }: ApiPortParts): ApiSources & MetricsSources {
+function metricsSources({ node, routes, sources, configWatch }: ApiPortParts): ApiSources & MetricsSources {
   return {
     ...sources,
     connectors: () => node.connectors,
@@ -132,6 +132,7 @@ function metricsSources({ node, routes, sources }: ApiPortParts): ApiSources & M
     certificates: node.certificates,
     memory: node.memory,
     storageQuotas: node.storageQuotas,
+    restartNeeded: () => configWatch?.restartNeeded ?? [],
     drops: node.events.drops,
     holdsState: node.events.holdsState,
     clock: node.clock,

@@ -16,7 +16,7 @@ import { DESCRIPTORS, enabledConnectors, listenersOf, type Descriptor } from './
 import type { ListenerDescription } from '../../connectors/kit/descriptor.js';
 import { ACCESSES, type Access } from '../../core/access/resource.js';
 import { BrokerError } from '../../core/errors.js';
-import type { Rights } from '../../ops/config/users.js';
+import type { DeclaredUser, Rights } from '../../ops/config/users.js';
 import type { NamedResource } from '../../connectors/kit/access/stored-access.js';
 
 const TRUST =
@@ -39,8 +39,7 @@ export class ConnectorCredentials implements CredentialLists {
     this.#registry = registry;
     this.#addresses = addresses;
     this.#enabled = enabledConnectors(config);
-    for (const user of config.authentication.users)
-      this.checkRights(user, `'${user.name}' in AUTHENTICATION_USERS`);
+    this.checkDeclared(config.authentication.users);
     for (const { login } of this.#enabled)
       for (const { name } of login?.listed(config) ?? [])
         this.listed.set(name, [...(this.listed.get(name) ?? []), ...(login?.channels ?? [])]);
@@ -93,6 +92,10 @@ export class ConnectorCredentials implements CredentialLists {
   /** What to write in place of a pattern that would never match. Any other pattern is returned unchanged. */
   correct(pattern: string): string {
     return this.#enabled.reduce((text, { rights }) => rights?.correct(text, this.#config) ?? text, pattern);
+  }
+
+  checkDeclared(users: readonly DeclaredUser[]): void {
+    for (const user of users) this.checkRights(user, `'${user.name}' in AUTHENTICATION_USERS`);
   }
 
   /** Refuses a pattern that would never match, and names the right spelling. */

@@ -176,6 +176,7 @@ export class Serving {
       name: 'security',
       start: async () => {
         const security = await this.loadSecurity();
+        this.#watchConfig(security);
         security.start();
         const { tls } = security;
         if (tls === undefined) return;
@@ -190,6 +191,22 @@ export class Serving {
         this.#security?.stop();
       },
     };
+  }
+
+  #watchConfig(security: Security): void {
+    const { configWatch: watch, config, log } = this.#parts;
+    if (watch?.hasFiles !== true) return;
+    security.redeclareUsers(watch.users);
+    security.watch({
+      name: 'configuration',
+      everySeconds: config.security.autoReload,
+      refresh: async () => {
+        await watch.check((users) => this.#credentials.checkDeclared(users), log);
+        const hasChanged = security.redeclareUsers(watch.users);
+        if (hasChanged && this.#served !== undefined) security.warnOfHiddenUsers(this.#served.broker);
+        return hasChanged;
+      },
+    });
   }
 
   /** Loads OpenTelemetry's SDK only when there is a collector to export to. */

@@ -240,6 +240,10 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
   },
   loadServices: () => [import('./cluster/calls.js')],
   loadStored: async () => (await import('./declared/stored.js')).stored,
+  filesReadAtStart: ({ connectors: { amqp } }) =>
+    amqp.definitionsFile === ''
+      ? []
+      : [{ key: 'connectors.amqp.definitionsFile', path: amqp.definitionsFile }],
   foreignVariables: {
     prefix: 'RABBITMQ_',
     load: async () => (await import('./images/variables.js')).readRabbitMqVariables,

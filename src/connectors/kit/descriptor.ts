@@ -122,6 +122,10 @@ export interface ConnectorDescriptor<
   /** Reads the variables of the product that the connector replaces, for `dev`. It is loaded only if a variable has the prefix, or one of them. */
   readonly foreignVariables?: { readonly prefix: string | readonly string[]; load(): Promise<ForeignReader> };
   readonly importer?: ImportSupport;
+  /** The files or folders that it reads only at its start, each with the key of the setting that names it. A change needs a restart. */
+  readonly filesReadAtStart?: (
+    settings: Settings,
+  ) => readonly { readonly key: string; readonly path: string }[];
 }
 
 /** How a connector's clients log in. */

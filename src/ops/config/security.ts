@@ -58,7 +58,7 @@ export const securitySettings = v.object({
     'When TLS is enabled, also accept unencrypted connections on the same ports, and keep the plain AMQP port open.',
   ),
   autoReload: seconds(
-    'Seconds between checks of the certificate and token key files for changes. 0 reloads them only on SIGHUP.',
+    'Seconds between checks of the certificate, token key and configuration files for changes. 0 reloads them only on SIGHUP.',
   ),
   auditLog: switchSetting(
     "Also write the audit log to the broker's log, as lines with the message `audit` at the level `info`.",

@@ -19,6 +19,7 @@ import {
 import type { AccessPolicy, Policy } from '../../core/access/policy.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { AuthenticationConfig, AuthorizationConfig, SecurityConfig } from '../config/security.js';
+import type { DeclaredUser } from '../config/users.js';
 import type { readPolicy } from './policy-text.js';
 import { hasTls, TlsSettings } from './tls-settings.js';
 import type { TokenVerifier } from './token-verifier.js';
@@ -124,12 +125,12 @@ export async function openSecurity(parts: SecurityParts): Promise<Security> {
   });
 }
 
-/** A reloadable part: the certificates, the token key or the policy. */
+/** A reloadable part: the certificates, the token key, the policy or the configuration. */
 interface Part {
   readonly name: string;
   readonly everySeconds: number;
   /** Reads the files again and returns true if they changed. Throws if they are invalid. */
-  readonly refresh: () => boolean;
+  readonly refresh: () => boolean | Promise<boolean>;
 }
 
 /** Refusals since the start. */
@@ -167,6 +168,7 @@ export class Security {
   #policyText: string | undefined;
   #policy: AccessPolicy | undefined;
   #gate: PolicyGate | undefined;
+  #scram: ScramStore | undefined;
 
   constructor({ config, clock, log, lists = NO_LISTS }: SecurityParts, loaded: Loaded) {
     const { users, verifier, quotas } = loaded;
@@ -276,6 +278,7 @@ export class Security {
       (name) => this.users?.declared.has(name) === true,
       this.#separatesUsers,
     );
+    this.#scram = scram;
     this.identity.stored = { rules, scram };
     return rules;
   }
@@ -299,6 +302,13 @@ export class Security {
         );
   }
 
+  /** See `Directory.redeclare`. */
+  redeclareUsers(users: readonly DeclaredUser[]): boolean {
+    if (this.users?.redeclare(users) !== true) return false;
+    this.#scram?.endHiddenLogins();
+    return true;
+  }
+
   #wholePolicy(): Policy | undefined {
     return this.users?.policy(this.#lists, this.#policy) ?? this.#policy;
   }
@@ -316,6 +326,11 @@ export class Security {
     };
   }
 
+  /** Adds a part that is checked like the certificates. Call it before `start`. */
+  watch(part: Part): void {
+    this.#parts.push(part);
+  }
+
   start(): void {
     void this.provider?.refresh();
     for (const part of this.#parts) this.#scheduleRefresh(part);
@@ -328,7 +343,7 @@ export class Security {
 
   /** Reads all files again now. An invalid file is logged, and its previous content stays in force. */
   reload(): void {
-    for (const part of this.#parts) this.#refresh(part);
+    for (const part of this.#parts) void this.#refresh(part);
   }
 
   #scheduleRefresh(part: Part): void {
@@ -336,15 +351,17 @@ export class Security {
     this.#timers.set(
       part,
       this.#clock.after(part.everySeconds * 1000, () => {
-        this.#refresh(part);
+        void this.#refresh(part);
         this.#scheduleRefresh(part);
       }),
     );
   }
 
-  #refresh(part: Part): void {
+  /** Never rejects. A part that reads its files at once is done when this returns. */
+  async #refresh(part: Part): Promise<void> {
     try {
-      if (part.refresh()) this.#log.info('reloaded', { what: part.name });
+      const result = part.refresh();
+      if (result instanceof Promise ? await result : result) this.#log.info('reloaded', { what: part.name });
       this.#problems.delete(part);
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);

@@ -198,7 +198,7 @@ export async function attempt(...given: Parameters<typeof answerTo>): Promise<st
 
 /** 'in', or the text of the error. */
 export async function answerTo(
-  running: RunningBroker,
+  running: Pick<RunningBroker, 'addresses'>,
   { listeners, shows, use }: Entrance,
   person: Person | undefined,
   authority?: string,

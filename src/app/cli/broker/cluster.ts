@@ -93,6 +93,11 @@ function printStatus(found: v.InferOutput<typeof status>, terminal: Terminal): v
     count === undefined ? [] : `${id.slice(0, SHORT_ID)} (${count})`,
   );
   terminal.out(formatForwarded(forwarded));
+  for (const { id, restartNeeded } of found.members)
+    if (restartNeeded !== undefined)
+      terminal.out(
+        `Node ${id.slice(0, SHORT_ID)} needs a restart for its changed settings: ${restartNeeded.join(', ')}\n`,
+      );
   terminal.out(formatSkipped(found.skippedDeclarations));
   terminal.out(formatHealth(found.health));
 }

@@ -5,13 +5,21 @@ import { createLog, standardOutput } from '../../../ops/logging.js';
 import { warnIfExposed } from '../../../ops/security/exposure.js';
 import { crashOnBugs } from '../../process/crash-on-bugs.js';
 import { collectNearLimit } from '../../process/memory-guard.js';
+import { ConfigWatch } from '../../reload/config-watch.js';
 import { enabledConnectors, DESCRIPTORS } from '../../serving/connectors.js';
 import { SETTINGS } from '../../settings.js';
 import type { Instance, RunningBroker } from '../../start.js';
 import { VERSION } from '../../version.js';
 import { releaseMemoryAfterBursts } from '../../process/memory-release.js';
 import { growWithUse } from '../../process/v8-settings.js';
-import { addSettings, configOf, warningsOf, shortenHelp, standardPortsOption } from '../options.js';
+import {
+  addSettings,
+  configOf,
+  configPathsOf,
+  warningsOf,
+  shortenHelp,
+  standardPortsOption,
+} from '../options.js';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
 import { stopOnSignal } from '../terminal/stop-signals.js';
 
@@ -58,7 +66,11 @@ export function devCommand(program: Command, terminal: Terminal): void {
 
 /** Runs until a signal has drained the broker; a second signal ends the process at once. */
 async function serve(command: Command, terminal: Terminal): Promise<void> {
-  const loaded = await configOf(command, terminal);
+  const configWatch = await ConfigWatch.open({
+    paths: configPathsOf(command, terminal),
+    read: () => configOf(command, terminal),
+  });
+  const { loaded } = configWatch;
   const { config } = loaded;
   const output = standardOutput();
   const log = createLog(config.log, output);
@@ -81,6 +93,7 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
       log,
       isPatient,
       passedCheck,
+      configWatch,
       waitsForNats: true,
       onStandby: () => growWithUse(terminal.environment),
       onStopRequest: () => stopped.ask(),

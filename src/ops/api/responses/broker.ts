@@ -43,6 +43,12 @@ export const Overview = object({
   memoryBytes: integer("This node's resident memory."),
   store: object({ usedBytes: integer(), freeBytes: integer() }),
   refuses: v.optional(text('During a resource alarm: why sends are rejected.')),
+  restartNeeded: v.optional(
+    list(
+      text(),
+      'The changed settings of this node that take effect only after a restart. Absent if there are none.',
+    ),
+  ),
   strictPoints: v.optional(integer('With the test API: how many rules of strict mode clients have broken.')),
 });
 
@@ -115,6 +121,12 @@ export const Cluster = object({
       epoch: integer(),
       lag: LAG,
       clockOffsetMs: v.optional(integer("Its clock minus the other nodes'. Absent if unknown.")),
+      restartNeeded: v.optional(
+        list(
+          text(),
+          'The first ten of its changed settings that take effect only after a restart. Absent if there are none.',
+        ),
+      ),
       forwardedConnections: v.optional(
         integer(
           "Its open AMQP and STOMP connections that the controller's leader serves. Absent if there are none.",

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Timer } from '../../../base/clock.js';
 import { nameInToken, type UserDirectory } from '../../../connectors/kit/access/identity.js';
 import { plainSecret, type Secret } from '../../../connectors/kit/access/secrets.js';
@@ -10,17 +11,27 @@ import { readVerifier } from './verifier.js';
 import { USER_KIND } from '../../../core/access/resource.js';
 import type { StoredSecret, UserRecord } from './record.js';
 
-/** A connection or call that ends with a stored secret. */
+interface Declared {
+  readonly rights: Rights;
+  readonly secrets: readonly Secret[];
+  /** The ids of `secrets`. */
+  readonly secretIds: readonly string[];
+}
+
+/** A connection or call that ends with a secret. */
 interface Watch {
   readonly name: string;
-  readonly verifier: string;
+  /** The secret's verifier, or its declared password behind `PASSWORD_ID`. */
+  readonly secretId: string;
   readonly over: () => void;
   timer?: Timer;
 }
 
+/** No verifier begins like this. */
+const PASSWORD_ID = 'password:';
+
 /** The declared users and the stored ones, as this node knows them. A declared user hides a stored one of the same name. */
 export class Directory implements UserDirectory {
-  readonly declared: ReadonlyMap<string, { readonly rights: Rights; readonly secrets: readonly Secret[] }>;
   readonly #clock: Clock;
   readonly #parsed = new WeakMap<StoredSecret, Secret>();
   /** The secrets of the tokens that were right, so that a request needs no hashing. It is cleared at every change. */
@@ -29,28 +40,41 @@ export class Directory implements UserDirectory {
   readonly #removalListeners = new Set<(name: string) => void>();
   /** Removing one of these stored users must not affect another login with its name. */
   readonly #scramOnly = new Set<string>();
+  #declarations: readonly DeclaredUser[];
+  #declared: ReadonlyMap<string, Declared>;
+  #onChange = (): void => undefined;
   #registry: RegistryView | undefined;
   #placement: Placement = LOCAL_PLACEMENT;
 
   constructor(declared: readonly DeclaredUser[], clock: Clock) {
     this.#clock = clock;
-    this.declared = new Map(
-      declared.map(({ name, password, previousPassword, verifier, previousVerifier, ...rights }) => {
-        const plain = [password, previousPassword].flatMap((one) =>
-          one === undefined ? [] : plainSecret({ name, password: one }),
-        );
-        const hashed = [verifier, previousVerifier].flatMap((one) =>
-          one === undefined ? [] : readVerifier(one),
-        );
-        return [name, { rights, secrets: [...plain, ...hashed] }];
-      }),
-    );
+    this.#declarations = declared;
+    this.#declared = this.#declare(declared);
+  }
+
+  get declared(): ReadonlyMap<string, Declared> {
+    return this.#declared;
+  }
+
+  /**
+   * Replaces the declared users, and ends the connections whose secret is gone. Returns false if nothing has changed. Like a restart, it
+   * deletes nothing that a removed user owns: other nodes may still declare that user, and the file may have been half written.
+   */
+  redeclare(users: readonly DeclaredUser[]): boolean {
+    if (isDeepStrictEqual(users, this.#declarations)) return false;
+    this.#declarations = users;
+    this.#declared = this.#declare(users);
+    this.#tokens.clear();
+    this.#onChange();
+    for (const watch of this.#watches) this.#check(watch);
+    return true;
   }
 
   /** Until this is called, only the declared users exist. `onChange` runs before the connections that a change ends are closed. */
   follow(registry: RegistryView, placement: Placement, onChange: () => void): void {
     this.#registry = registry;
     this.#placement = placement;
+    this.#onChange = onChange;
     registry.watch(USER_KIND, (name, entry) =>
       // Ending a connection calls the broker, which is still applying the change.
       queueMicrotask(() => {
@@ -117,6 +141,30 @@ export class Directory implements UserDirectory {
     return () => void this.#removalListeners.delete(listener);
   }
 
+  #declare(users: readonly DeclaredUser[]): ReadonlyMap<string, Declared> {
+    return new Map(
+      users.map(({ name, password, previousPassword, verifier, previousVerifier, ...rights }) => {
+        const watchOf =
+          (secretId: string): Secret['watch'] =>
+          (over) =>
+            this.#watch({ name, secretId, over });
+        const passwords = [password, previousPassword].filter((one) => one !== undefined);
+        const verifiers = [verifier, previousVerifier].filter((one) => one !== undefined);
+        const secrets = [
+          ...passwords.map((one) => ({
+            ...plainSecret({ name, password: one }),
+            watch: watchOf(PASSWORD_ID + one),
+          })),
+          ...verifiers.map((one) => readVerifier(one, watchOf(one))),
+        ];
+        return [
+          name,
+          { rights, secrets, secretIds: [...passwords.map((one) => PASSWORD_ID + one), ...verifiers] },
+        ];
+      }),
+    );
+  }
+
   #stored(name: string): UserRecord | undefined {
     const user = this.#registry?.get<UserRecord>(USER_KIND, name)?.value;
     return user?.isScramOnly ? undefined : user;
@@ -131,7 +179,8 @@ export class Directory implements UserDirectory {
   #parse(name: string, stored: StoredSecret): Secret {
     const { verifier } = stored;
     const secret =
-      this.#parsed.get(stored) ?? readVerifier(verifier, (over) => this.#watch({ name, verifier, over }));
+      this.#parsed.get(stored) ??
+      readVerifier(verifier, (over) => this.#watch({ name, secretId: verifier, over }));
     this.#parsed.set(stored, secret);
     return secret;
   }
@@ -148,7 +197,10 @@ export class Directory implements UserDirectory {
   #check(watch: Watch): void {
     if (!this.#watches.has(watch)) return;
     watch.timer?.cancel();
-    const secret = this.#valid(watch.name).find(({ verifier }) => verifier === watch.verifier);
+    const declared = this.#declared.get(watch.name);
+    if (declared?.secretIds.includes(watch.secretId) === true) return;
+    const stored = declared === undefined ? this.#valid(watch.name) : [];
+    const secret = stored.find(({ verifier }) => verifier === watch.secretId);
     if (secret === undefined) {
       this.#watches.delete(watch);
       watch.over();

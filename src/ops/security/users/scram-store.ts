@@ -22,6 +22,8 @@ export class ScramStore implements ScramUsers {
   readonly #changes: StoredChanges;
   readonly #separatesUsers: boolean;
   readonly #isDeclared: (name: string) => boolean;
+  /** One for each open connection. */
+  readonly #checks = new Set<() => void>();
 
   constructor(broker: Broker, isDeclared: (name: string) => boolean, separatesUsers: boolean) {
     this.#separatesUsers = separatesUsers;
@@ -80,6 +82,11 @@ export class ScramStore implements ScramUsers {
     });
   }
 
+  /** Ends the connections of the stored users whom a new declaration hides. */
+  endHiddenLogins(): void {
+    for (const check of this.#checks) check();
+  }
+
   #requireChangeable(name: string, { secrets }: UserRecord): void {
     if (!NAME.test(name) || isGroupName(name))
       throw new BrokerError(
@@ -110,10 +117,16 @@ export class ScramStore implements ScramUsers {
     const check = (user: UserRecord | undefined): void => {
       if (user?.scram?.[hash] === undefined) queueMicrotask(over);
     };
-    check(this.#record(name));
-    return this.#broker.registry.watch(USER_KIND, (key, entry) => {
+    const checkNow = (): void => check(this.#record(name));
+    checkNow();
+    this.#checks.add(checkNow);
+    const unwatch = this.#broker.registry.watch(USER_KIND, (key, entry) => {
       if (key === name) check(entry?.value as UserRecord | undefined);
     });
+    return () => {
+      this.#checks.delete(checkNow);
+      unwatch();
+    };
   }
 }
 

@@ -104,6 +104,7 @@ export type Cluster = {
     readonly epoch: number;
     /** Journal messages that the node has not read yet. */ readonly lag: number;
     /** Its clock minus the other nodes'. Absent if unknown. */ readonly clockOffsetMs?: number;
+    /** The first ten of its changed settings that take effect only after a restart. Absent if there are none. */ readonly restartNeeded?: ReadonlyArray<string>;
     /** Its open AMQP and STOMP connections that the controller's leader serves. Absent if there are none. */ readonly forwardedConnections?: number;
   }>;
   /** Absent in a cluster with one partition. */ readonly partitions?: ReadonlyArray<{
@@ -476,6 +477,7 @@ export type Overview = {
     readonly freeBytes: number;
   };
   /** During a resource alarm: why sends are rejected. */ readonly refuses?: string;
+  /** The changed settings of this node that take effect only after a restart. Absent if there are none. */ readonly restartNeeded?: ReadonlyArray<string>;
   /** With the test API: how many rules of strict mode clients have broken. */ readonly strictPoints?: number;
 };
 export type Problem = {

@@ -1,0 +1,118 @@
+// Notices changes of the configuration's files. The declared users take effect, and everything else is reported as needing a restart.
+import { isDeepStrictEqual } from 'node:util';
+import type { Log } from '../../base/log.js';
+import type { Loaded } from '../../ops/config/load.js';
+import type { DeclaredUser } from '../../ops/config/users.js';
+import { enabledConnectors, valueAt } from '../serving/connectors.js';
+import { SETTINGS, type Config } from '../settings.js';
+import { digestOfPath, isReadOnce } from './file-digest.js';
+
+const USERS_KEY = 'authentication.users';
+
+/** Where a configuration comes from. */
+export interface ConfigFiles {
+  /** The configuration file and the imported files. */
+  readonly paths: readonly string[];
+  /** Reads the configuration with the process's flags and variables. Rejects if it is invalid. */
+  readonly read: () => Promise<Loaded<Config>>;
+}
+
+/** A file that a connector reads only when it starts. */
+interface StartFile {
+  readonly key: string;
+  readonly path: string;
+  readonly digest: string;
+}
+
+/** One watch serves all instances of a process, so that a node which joins its cluster again keeps the latest users. */
+export class ConfigWatch {
+  /** The configuration of the process's start. */
+  readonly loaded: Loaded<Config>;
+  /** The users who are in force. */
+  users: readonly DeclaredUser[];
+  /** The keys of the settings whose changes wait for a restart. */
+  restartNeeded: readonly string[] = [];
+  readonly #files: ConfigFiles;
+  readonly #startFiles: readonly StartFile[];
+  /** Of the last valid configuration. */
+  #digest: string;
+  #changedSettings: readonly string[] = [];
+  #lastCheck: Promise<unknown> = Promise.resolve();
+
+  /** Reads the configuration for the first time. Each digest is taken before its file is read, so that no change falls between the two. */
+  static async open(given: ConfigFiles): Promise<ConfigWatch> {
+    const isPiped = (await Promise.all(given.paths.map(isReadOnce))).includes(true);
+    const files = isPiped ? { ...given, paths: [] } : given;
+    const digest = await digestOfAll(files.paths);
+    const loaded = await files.read();
+    const { config } = loaded;
+    const named = enabledConnectors(config).flatMap(
+      ({ filesReadAtStart }) => filesReadAtStart?.(config) ?? [],
+    );
+    const startFiles: StartFile[] = [];
+    for (const file of named) startFiles.push({ ...file, digest: await digestOfPath(file.path) });
+    return new ConfigWatch(loaded, files, digest, startFiles);
+  }
+
+  private constructor(
+    loaded: Loaded<Config>,
+    files: ConfigFiles,
+    digest: string,
+    startFiles: readonly StartFile[],
+  ) {
+    this.loaded = loaded;
+    this.users = loaded.config.authentication.users;
+    this.#files = files;
+    this.#digest = digest;
+    this.#startFiles = startFiles;
+  }
+
+  get hasFiles(): boolean {
+    return this.#files.paths.length + this.#startFiles.length > 0;
+  }
+
+  /** Updates `users` and `restartNeeded`. Rejects, and keeps the users, if the configuration is invalid or `checkUsers` throws. */
+  check(checkUsers: (users: readonly DeclaredUser[]) => void, log: Log): Promise<void> {
+    const check = this.#lastCheck.then(() => this.#readSettings(checkUsers).finally(() => this.#report(log)));
+    this.#lastCheck = check.catch(() => undefined);
+    return check;
+  }
+
+  async #readSettings(checkUsers: (users: readonly DeclaredUser[]) => void): Promise<void> {
+    const digest = await digestOfAll(this.#files.paths);
+    if (digest === this.#digest) return;
+    const { config: fresh } = await this.#files.read();
+    const { users } = fresh.authentication;
+    checkUsers(users);
+    // The first user turns the checks of rights on, and the last one turns them off. Only a start can do that.
+    const takesUsers = this.users.length > 0 && users.length > 0;
+    if (takesUsers) this.users = users;
+    this.#digest = digest;
+    this.#changedSettings = SETTINGS.filter(({ key, path }) =>
+      key === USERS_KEY
+        ? !isDeepStrictEqual(this.users, users)
+        : !isDeepStrictEqual(valueAt(this.loaded.config, path), valueAt(fresh, path)),
+    ).map(({ key }) => key);
+  }
+
+  async #report(log: Log): Promise<void> {
+    const keys = new Set(this.#changedSettings);
+    for (const { key, path, digest } of this.#startFiles)
+      if ((await digestOfPath(path)) !== digest) keys.add(key);
+    const settings = [...keys];
+    if (isDeepStrictEqual(settings, this.restartNeeded)) return;
+    this.restartNeeded = settings;
+    if (settings.length === 0) log.info('The configuration is again the one in use, so no restart is needed');
+    else
+      log.warn(
+        `These settings, or the files that they name, have changed and need a restart to take effect: ${settings.join(', ')}`,
+        { settings },
+      );
+  }
+}
+
+async function digestOfAll(paths: readonly string[]): Promise<string> {
+  const digests: string[] = [];
+  for (const path of paths) digests.push(await digestOfPath(path));
+  return digests.join();
+}
