@@ -11,7 +11,12 @@ import {
 import { findUnknownVariables, type UnknownVariable } from '../ops/config/unknown-variables.js';
 import { PRIVATE_SETTINGS, privateDefaults } from './dev/private-broker.js';
 import type { ImportRequest } from './import/imports.js';
-import { checkUnsupportedVariables, isKubemqVariable, readKubemqAliases } from './kubemq/read-variables.js';
+import {
+  checkUnsupportedVariables,
+  isKubemqVariable,
+  kubemqAliasesOf,
+  readKubemqAliases,
+} from './kubemq/read-variables.js';
 import { valueAt, DESCRIPTORS } from './serving/connectors.js';
 import { memoryDefaults } from './process/memory-limit.js';
 import { givenValue, profileSources, withRelaxedSettings } from './profile.js';
@@ -129,6 +134,19 @@ export function configFrom(overrides: ConfigOverrides): Config {
 export function configOfSources(given: readonly Source[]): Config {
   const sources = [...given, ...profileSources(given, {}), valuesSource('default', memoryDefaults())];
   return checked(loadConfig(settingsSchema, withRelaxedSettings(sources))).config;
+}
+
+/**
+ * Every variable that `serve` reads for each setting, by the setting's key: the documented name first, then the older names and KubeMQ's.
+ * Some of KubeMQ's have another unit or format, and `AUTHENTICATION_CONFIG` supplies two settings.
+ */
+export function variableNamesBySetting(): ReadonlyMap<string, readonly string[]> {
+  return new Map(
+    SETTINGS.map((setting) => [
+      setting.key,
+      [...new Set([setting.environment, ...setting.otherEnvironments, ...kubemqAliasesOf(setting)])],
+    ]),
+  );
 }
 
 /** Variables of the command line and the test kits that are not settings of the broker. */

@@ -7,9 +7,8 @@ import { SystemClock } from '../base/clock.js';
 import type { Setting } from '../ops/config/setting.js';
 import { runProgram } from './cli/program.js';
 import { KUBEMQ_VARIABLES } from './kubemq/variables.js';
-import { readConfig, type ConfigInput } from './read-config.js';
+import { readConfig, variableNamesBySetting, type ConfigInput } from './read-config.js';
 import { valueAt } from './serving/connectors.js';
-import { variableNamesBySetting } from './setting-names.js';
 import { SETTINGS } from './settings.js';
 
 type Variables = Record<string, string>;

@@ -1,8 +1,7 @@
-// The several names of one setting: which there are, and the warnings when they disagree.
+// The warnings about names of one setting that disagree.
 import { describeDisagreement, disagree } from '../ops/config/rival-names.js';
 import type { Setting } from '../ops/config/setting.js';
 import type { Source } from '../ops/config/source.js';
-import { kubemqAliasesOf } from './kubemq/read-variables.js';
 import { valueAt } from './serving/connectors.js';
 import { SETTINGS, type Config } from './settings.js';
 
@@ -16,19 +15,6 @@ const TEXT_OR_FILE: readonly (readonly [text: string, file: string])[] = [
   ['authorization.policyData', 'authorization.filePath'],
   ['nats.keyPassphrase', 'nats.keyPassphraseFilename'],
 ];
-
-/**
- * Every variable that `serve` reads for each setting, by the setting's key: the documented name first, then the older names and KubeMQ's.
- * Some of KubeMQ's have another unit or format, and `AUTHENTICATION_CONFIG` supplies two settings.
- */
-export function variableNamesBySetting(): ReadonlyMap<string, readonly string[]> {
-  return new Map(
-    SETTINGS.map((setting) => [
-      setting.key,
-      [...new Set([setting.environment, ...setting.otherEnvironments, ...kubemqAliasesOf(setting)])],
-    ]),
-  );
-}
 
 /** One warning for each setting whose names disagree within a level of precedence. `sources` are in the order of their rank. */
 export function disagreeingNames(sources: readonly Source[], config: Config): readonly string[] {
