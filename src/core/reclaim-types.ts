@@ -41,12 +41,14 @@ export interface NodeLeases {
     leases: readonly ReclaimedLease[],
     locks: readonly ReclaimedLock[],
   ): readonly LeaseToken[];
+  /** Until `requeueRest`, it notes leases that have reached a node. Under the locks in `onlyThese`, a lease that no node names is requeued. */
+  keepUnderLocks(leases: readonly LeaseToken[], onlyThese: readonly ReclaimedLock[]): void;
   /** A lease is endless if it has neither a deadline nor a lock. */
   find(test: (holder: LeaseHolder, isEndless: boolean) => boolean): readonly LeaseToken[];
   /** Whether the token names an endless lease that this node does not hold. After a crash, two nodes can have the same token. */
   isForeign(node: string, token: LeaseToken): boolean;
   /** During a take-over: whether the answer to a call on this lease may depend on a claim that has yet to come. */
   awaitsClaim(token: LeaseToken): boolean;
-  /** Requeues the endless leases that nobody has reclaimed. */
+  /** Requeues the endless leases that nobody has reclaimed, and those that `keepUnderLocks` says. */
   requeueRest(): void;
 }

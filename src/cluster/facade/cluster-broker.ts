@@ -217,7 +217,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     const leftMs = this.#countDown(request.waitMs);
     const call: Call<readonly queues.Delivery[] | undefined> = async (partition, leader) => {
       const deliveries = await partition.receive({ ...request, waitMs: leftMs() });
-      if (request.isIntermediary === true) this.holdings.noteReissued(deliveries);
+      if (request.isIntermediary === true && lock === undefined) this.holdings.noteReissued(deliveries);
       else this.holdings.received(deliveries, leader !== undefined, lock);
       return deliveries;
     };

@@ -6,8 +6,8 @@ import type { GroupLock } from '../../core/lock-types.js';
 import type { Delivery, LeaseToken, SettleRequest, SettleResult } from '../../core/queue-types.js';
 import type { EarlyEntry, ReclaimedLease } from '../../core/reclaim-types.js';
 import { asUnknown, type Claim, type ClaimAnswer, type Partition } from '../partitions/partition.js';
-import type { TrackedLocks } from '../partitions/tracked-locks.js';
 import { REPEATABLE, type Routes } from './route.js';
+import { LockedLeases, type LockedLeasesParts } from './locked-leases.js';
 import { LostLeases, type Ending, type LostLeasesParts } from './lost-leases.js';
 import { SeenLeaders } from './seen-leaders.js';
 import type { Coordinator } from '../contract.js';
@@ -16,10 +16,9 @@ import type { ArrivedCalls } from './arrived-calls.js';
 /** How long a node waits before it asks a leader to confirm that its settlements are stored, or attaches again after a broken link. */
 const CONFIRM_AFTER_MS = 250;
 
-export interface HoldingsParts extends LostLeasesParts {
+export interface HoldingsParts extends LostLeasesParts, LockedLeasesParts {
   readonly coordinator: Pick<Coordinator, 'self' | 'leaseTerm' | 'hasLease' | 'watchReports'>;
   readonly routes: Routes;
-  readonly locks: TrackedLocks;
   readonly arrived: Pick<ArrivedCalls, 'earliestIn'>;
   /** See `RouteParts`. */
   readonly clock: Clock;
@@ -67,12 +66,14 @@ export class Holdings {
   readonly #seen = new SeenLeaders();
   readonly #unwatch: (() => void) | undefined;
   readonly #lost: LostLeases;
+  readonly #locked: LockedLeases;
   #claimCount = 0;
   #isClosed = false;
 
   constructor(parts: HoldingsParts) {
     this.#parts = parts;
     this.#lost = new LostLeases(parts);
+    this.#locked = new LockedLeases(parts);
     // A queue that is created again may use the same sequences.
     parts.catalog.watchChannels(({ kind, name, was, is }) => {
       if (kind !== 'queue' || was === undefined || is?.incarnation === was.incarnation) return;
@@ -101,6 +102,7 @@ export class Holdings {
   /** Call before a client gets these deliveries, which are of one queue. Those without a lease are kept only if they are remote or early. */
   received(deliveries: readonly Delivery[], isRemoteOrEarly: boolean, lock?: GroupLock): void {
     this.noteReissued(deliveries);
+    if (lock !== undefined) this.#locked.add(lock, deliveries);
     const [first] = deliveries;
     const queue =
       first && (isRemoteOrEarly || first.leaseEndsAt !== undefined)
@@ -138,6 +140,7 @@ export class Holdings {
     const onAnswer = (result: SettleResult): SettleResult => {
       const refused = result.refused.length === 0 ? undefined : new Set(result.refused);
       const applied = refused === undefined ? tokens : tokens.filter((_, i) => !refused.has(i));
+      if (settlement.kind !== 'extend') this.#locked.forget(applied);
       // A stored extension must still follow the earlier ones that a claim repeats.
       if (durable && settlement.kind !== 'extend') this.#forget(applied);
       else {
@@ -169,7 +172,9 @@ export class Holdings {
   /** Follows a send or a commit, whose answer says which leases it has ended for good. */
   ending<T>(answer: Promise<T>, endedBy: (result: T) => readonly LeaseToken[]): Promise<T> {
     const followed = answer.then((result) => {
-      this.#forget(endedBy(result));
+      const ended = endedBy(result);
+      this.#forget(ended);
+      this.#locked.forget(ended);
       return result;
     });
     return this.#whileEnding(followed);
@@ -177,6 +182,7 @@ export class Holdings {
 
   holdsAny(partition: number): boolean {
     if (this.#unconfirmed.has(partition) || this.#locksIn(partition).length > 0) return true;
+    if (this.#locked.in(partition).length > 0) return true;
     return [...this.#queues.values()].some((queue) => queue.partition === partition);
   }
 
@@ -346,7 +352,8 @@ export class Holdings {
     const leased = unconfirmed.flatMap(({ leases = [], lock }) => (!lock || ids.has(lock.id) ? leases : []));
     const settled = unconfirmed.flatMap(({ request = [] }) => request);
     const entries = unconfirmed.flatMap(({ entry = [] }) => entry);
-    return { node: this.#parts.coordinator.self.id, held, leased, settled, locks, entries };
+    const underLocks = this.#locked.in(partition);
+    return { node: this.#parts.coordinator.self.id, held, leased, settled, locks, underLocks, entries };
   }
 
   /**

@@ -203,10 +203,12 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
   }
 
   async reclaim(claim: Claim, holder: LeaseHolder = ownHolder(claim.node)): Promise<ClaimAnswer> {
-    const { held, leased = [], settled, locks, entries = [] } = claim;
+    const { held, leased = [], settled, locks, underLocks, entries = [] } = claim;
     if (this.#hasEnded) throw new NotHere();
     this.leases.restoreEntries(entries);
-    this.leases.reclaim(holder, [...leased, ...settled.flatMap(({ tokens }) => tokens)], locks);
+    const unstored = [...leased, ...settled.flatMap(({ tokens }) => tokens)];
+    this.leases.reclaim(holder, unstored, locks);
+    this.leases.keepUnderLocks([...unstored, ...(underLocks ?? [])], underLocks === undefined ? [] : locks);
     const ended = this.leases.reclaim(holder, held, []);
     // The node's next confirmation repeats them.
     for (const request of settled) this.#settleAgain(request).catch(() => undefined);

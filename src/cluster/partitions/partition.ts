@@ -33,6 +33,8 @@ export interface Claim {
   /** Settlements that may be missing from the journal. Repeating them does no harm. */
   readonly settled: readonly SettleRequest[];
   readonly locks: readonly ReclaimedLock[];
+  /** All the leases that the node has received under locks, and not settled. Absent if it does not keep them. */
+  readonly underLocks?: readonly LeaseToken[];
   /** The entries of early deliveries that may be missing from the journal. */
   readonly entries?: readonly EarlyEntry[];
   /** The number of the last batch of deliveries that has arrived from this leader. */

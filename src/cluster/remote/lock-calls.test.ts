@@ -4,6 +4,7 @@ import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { GroupLock } from '../../core/lock-types.js';
 import { COMMITS, useStoreFeature } from '../../core/ports/store-features.js';
+import { SessionWriter } from './protocol.js';
 
 const channel = 'q' as ChannelName;
 const OTHER = 'other' as ChannelName;
@@ -32,6 +33,8 @@ async function lockedThroughGateway() {
   const [token] = await receive(gateway.broker, lock);
   return { cluster, controller, leader, gateway, lock, token: token! };
 }
+
+type World = Awaited<ReturnType<typeof lockedThroughGateway>>;
 
 describe('a group lock in a cluster', () => {
   it('is valid through every node, and ends when the node that acquired it has gone', async () => {
@@ -72,10 +75,7 @@ describe('a group lock in a cluster', () => {
 });
 
 describe('a receive whose link breaks while it waits at the leader', () => {
-  async function repeated<T>(
-    { cluster, leader, gateway }: Awaited<ReturnType<typeof lockedThroughGateway>>,
-    call: () => Promise<T>,
-  ): Promise<T> {
+  async function repeated<T>({ cluster, leader, gateway }: World, call: () => Promise<T>): Promise<T> {
     const { access, own } = leader.node;
     const isCurrent = vi.spyOn(access, 'isCurrent', 'get').mockReturnValue(false);
     const attachments = vi.spyOn(own.get(1)!, 'reclaim');
@@ -105,5 +105,57 @@ describe('a receive whose link breaks while it waits at the leader', () => {
     expect(await repeated(world, () => gateway.broker.receiveParked(request))).toMatchObject([
       { sequence: 1 },
     ]);
+  });
+});
+
+describe('a receive whose leader crashes after it has stored the delivery', () => {
+  async function repeated<T>(
+    { cluster, controller, leader, gateway }: World,
+    call: () => Promise<T>,
+  ): Promise<T> {
+    await gateway.node.broker.holdings.confirm(1);
+    const answers = vi.spyOn(SessionWriter.prototype, 'end');
+    await gateway.broker.peek(channel, 1);
+    const toGateway = answers.mock.contexts.at(-1) as SessionWriter;
+    answers.mockRestore();
+    toGateway.end = () => undefined;
+    const answer = call();
+    await cluster.arrived();
+    await leader.node.own.get(1)!.broker.flush();
+    leader.crash();
+    controller.node.takePartitions();
+    return answer;
+  }
+
+  it('gets the message of its lost attempt, and the client keeps its earlier one', async () => {
+    const world = await lockedThroughGateway();
+    const { gateway, lock, token } = world;
+    await gateway.broker.send(['y', 'z'].map((text) => ({ channel: lock.group, body: Buffer.from(text) })));
+    await gateway.broker.settle({ tokens: [token], settlement: { kind: 'extend', leaseMs: 1000 } });
+    const request = { channel, lock, max: 1, waitMs: 0, dispatchMode: ENDLESS };
+    expect(await repeated(world, () => gateway.broker.receive(request))).toMatchObject([
+      { sequence: 2, receiveCount: 1 },
+    ]);
+    await gateway.broker.commit({ settlements: [{ token, outcome: 'ack' }] });
+  });
+
+  it('gets its parked message', async () => {
+    const world = await lockedThroughGateway();
+    const { gateway, lock, token } = world;
+    await gateway.broker.commit({ settlements: [{ token, outcome: 'park', cause: 'failed' }] });
+    const request = { channel, lock, sequences: [1], dispatchMode: ENDLESS };
+    expect(await repeated(world, () => gateway.broker.receiveParked(request))).toMatchObject([
+      { sequence: 1 },
+    ]);
+  });
+
+  it('leaves a message that came through another node with its client', async () => {
+    const world = await lockedThroughGateway();
+    const { controller, gateway, lock } = world;
+    await gateway.broker.send([{ channel: lock.group, body: Buffer.from('y') }]);
+    const [token] = await receive(controller.broker, lock);
+    await controller.node.broker.holdings.confirm(1);
+    expect(await repeated(world, () => receive(gateway.broker, lock))).toEqual([]);
+    await gateway.broker.commit({ settlements: [{ token: token!, outcome: 'ack' }] });
   });
 });

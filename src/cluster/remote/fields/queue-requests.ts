@@ -214,6 +214,7 @@ export const CLAIM = {
   leased: SENT,
   settled: SENT,
   locks: SENT,
+  underLocks: sentSince('0.8.0', 'A delivery whose answer was lost stays in flight until its lock ends'),
   entries: SENT,
   // The attachment sets it.
   received: SENT,

@@ -1,4 +1,5 @@
 import type { CoreContext } from '../../core-context.js';
+import { requeue } from '../../lease-ends.js';
 import { UNCONTESTED } from '../../ports/leadership.js';
 import type { LeaseToken } from '../../queue-types.js';
 import type {
@@ -29,6 +30,8 @@ export class HeldLeases implements NodeLeases {
   readonly #core: CoreContext;
   readonly #parts: Parts;
   #isTakingOver = true;
+  /** During the take-over: the ids of the locks whose leases the nodes name, and the named leases. */
+  readonly #listed = { locks: new Set<string>(), leases: new Set<string>() };
 
   constructor(core: CoreContext, parts: Parts) {
     this.#core = core;
@@ -87,6 +90,15 @@ export class HeldLeases implements NodeLeases {
     );
   }
 
+  keepUnderLocks(leases: readonly LeaseToken[], onlyThese: readonly ReclaimedLock[]): void {
+    if (!this.#isTakingOver) return;
+    for (const { id } of onlyThese) this.#listed.locks.add(id);
+    for (const { channel, sequence, attempt } of leases) {
+      const groupedQueue = this.#core.queues.byName.get(channel)?.groupedQueue;
+      if (groupedQueue !== undefined) this.#listed.leases.add(keyOf(groupedQueue, sequence, attempt));
+    }
+  }
+
   find(test: (holder: LeaseHolder, isEndless: boolean) => boolean): readonly LeaseToken[] {
     const { table } = this.#core.queues;
     return this.#queuesWithLeases().flatMap(({ base, nodeHolders }) =>
@@ -124,16 +136,29 @@ export class HeldLeases implements NodeLeases {
     this.#core.calls.holdsFloors = false;
     for (const groupedQueue of this.#queuesWithLeases()) {
       const slots: number[] = [];
+      const unreceived: number[] = [];
       for (const [sequence, slot] of groupedQueue.inFlight) {
         store.queueOf(slot).lock?.leases.set(sequence, slot);
         // A lease has an earlier holder and no end if its restored lock has ended during the take-over.
         const holder = groupedQueue.nodeHolders?.get(slot) ?? EARLIER_HOLDERS.ofCluster;
         if (this.#isEndless(slot) && holder === EARLIER_HOLDERS.ofCluster) slots.push(slot);
+        else if (this.#isUnreceived(groupedQueue, slot)) unreceived.push(slot);
         else this.#noteEarlierHolder(groupedQueue, slot);
       }
       const cause = this.#core.leadership === UNCONTESTED ? 'restarted' : 'interrupted';
       if (slots.length > 0) this.#parts.returns.returnEndless(groupedQueue, slots, cause);
+      if (unreceived.length > 0) this.#parts.returns.requeue(groupedQueue, unreceived, requeue(cause));
     }
+    this.#listed.locks.clear();
+    this.#listed.leases.clear();
+  }
+
+  /** Whether the former leader has stored a delivery under a lock, but its answer has reached no node. */
+  #isUnreceived(groupedQueue: GroupedQueue, slot: number): boolean {
+    const store = this.#core.queues;
+    const { lock } = store.queueOf(slot);
+    if (lock === undefined || !this.#listed.locks.has(lock.id)) return false;
+    return !this.#listed.leases.has(keyOf(groupedQueue, store.table.sequence(slot), store.table.count(slot)));
   }
 
   /** After a crash, two nodes can have the same token, so a lease that is not `isFree` must be this node's already. */
@@ -208,4 +233,8 @@ export class HeldLeases implements NodeLeases {
     }
     if (store.table.state(slot) === State.inFlight) this.#noteEarlierHolder(groupedQueue, slot);
   }
+}
+
+function keyOf({ base }: GroupedQueue, sequence: number, attempt: number): string {
+  return `${base.id} ${sequence} ${attempt}`;
 }

@@ -309,6 +309,7 @@ export const QUEUE_REQUESTS: SampleList = [
         leased: [{ ...TOKEN, endsAt: 2 }],
         settled: [SETTLE],
         locks: [{ ...LOCK, endsAt: 3 }],
+        underLocks: [TOKEN],
         entries: [{ queue: channel, bytes: Buffer.from('entry') }],
         received: 0,
       },

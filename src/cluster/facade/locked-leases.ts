@@ -1,0 +1,77 @@
+import type { Clock } from '../../base/clock.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import type { GroupLock } from '../../core/lock-types.js';
+import type { Delivery, LeaseToken } from '../../core/queue-types.js';
+import type { Catalog } from '../catalog/catalog.js';
+import type { TrackedLocks } from '../partitions/tracked-locks.js';
+
+/** How many leases are tracked before those whose locks have ended are looked for. */
+const LEASES_UNCHECKED_MAX = 16_384;
+
+export interface LockedLeasesParts {
+  readonly catalog: Catalog;
+  readonly locks: TrackedLocks;
+  readonly messageClock: Clock;
+  readonly waitMs: number;
+}
+
+interface LockedLease {
+  readonly token: LeaseToken;
+  readonly lockId: string;
+  /** The end of its lock at its delivery, in Unix ms. */
+  readonly endsAt: number;
+}
+
+/**
+ * The messages that this node's clients have received under group locks. A new leader requeues the other messages that its journal has in
+ * flight under those locks. Their answers were lost, and the next receive would otherwise skip them.
+ */
+export class LockedLeases {
+  readonly #parts: LockedLeasesParts;
+  readonly #leases = new Map<string, LockedLease>();
+  #pruneAt = LEASES_UNCHECKED_MAX;
+
+  constructor(parts: LockedLeasesParts) {
+    this.#parts = parts;
+  }
+
+  add({ id: lockId }: GroupLock, deliveries: readonly Delivery[]): void {
+    for (const { channel, sequence, attempt, leaseEndsAt: endsAt } of deliveries) {
+      if (endsAt === undefined) continue;
+      const token = { channel: this.#queueOf(channel), sequence, attempt };
+      this.#leases.set(keyOf(token), { token, lockId, endsAt });
+    }
+    if (this.#leases.size >= this.#pruneAt) this.#prune();
+  }
+
+  /** Call when these leases have ended. */
+  forget(tokens: readonly LeaseToken[]): void {
+    if (this.#leases.size === 0) return;
+    for (const { channel, sequence, attempt } of tokens)
+      this.#leases.delete(keyOf({ channel: this.#queueOf(channel), sequence, attempt }));
+  }
+
+  in(partition: number): readonly LeaseToken[] {
+    if (this.#leases.size > 0) this.#prune();
+    const tokens = Array.from(this.#leases.values(), ({ token }) => token);
+    return tokens.filter(({ channel }) => this.#parts.catalog.queueAt(channel)?.partition === partition);
+  }
+
+  /** This node does not see the renewals of another node's lock, so it keeps those leases for as long as a call can wait. */
+  #prune(): void {
+    const { locks, messageClock, waitMs } = this.#parts;
+    const held = new Set(locks.held().map(({ id }) => id));
+    const keptSince = messageClock.now() - waitMs;
+    for (const [key, { lockId, endsAt }] of this.#leases)
+      if (!held.has(lockId) && endsAt <= keptSince) this.#leases.delete(key);
+    this.#pruneAt = Math.max(2 * this.#leases.size, LEASES_UNCHECKED_MAX);
+  }
+
+  #queueOf(channel: ChannelName): ChannelName {
+    return this.#parts.catalog.baseOf(channel) ?? channel;
+  }
+}
+
+function keyOf({ channel, sequence, attempt }: LeaseToken): string {
+  return `${sequence} ${attempt} ${channel}`;
+}
