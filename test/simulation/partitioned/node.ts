@@ -203,7 +203,7 @@ export class PartitionedProcess extends BaseProcess {
     const { journals, largeBytes, catalogSliceEntries, random } = this.#world;
     const own = this.#world.logOf(coordinator.self.id);
     const warn: Log['warn'] = (message, fields) => {
-      this.#world.inTime.logged(message);
+      this.#world.inTime.logged(message, coordinator.self.id);
       own.warn(message, fields);
     };
     const log = { ...own, warn };

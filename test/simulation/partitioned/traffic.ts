@@ -243,7 +243,11 @@ export class Traffic {
     const what = `${kind} of ${keys.join()}`;
     const check = this.#world.inTime.settling(member, deliveries, what);
     const result = await this.#calls.make(member, what, (broker) =>
-      broker.settle({ tokens: deliveries.map(tokenOf), settlement, durable }),
+      broker.settle({ tokens: deliveries.map(tokenOf), settlement, durable }).catch((error: unknown) => {
+        if (BrokerError.from(error).kind === 'lease-lost' && this.#world.inTime.hasLostLeases(member))
+          return undefined;
+        throw error;
+      }),
     );
     // A wrong clock is corrected, so the check cannot read it.
     if (result !== undefined && this.#world.wrongClock === undefined) check(result.refused);
