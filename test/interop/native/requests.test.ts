@@ -320,6 +320,12 @@ describe('channel management', () => {
     expect(slow).toMatchObject({ Executed: false, Error: OWN_TEXTS.searchTooSlow });
   });
 
+  it("takes the Go SDK's tag for a search, and finds a channel by its exact name", async () => {
+    for (const channel of ['go+1', 'go+2']) await client.send({ Channel: channel, Body });
+    const reply = await manage('list-channels', { channel_type: 'queues', search: 'go+1' });
+    expect(JSON.parse(reply.Body.toString())).toMatchObject([{ name: 'go+1' }]);
+  });
+
   it('answers every invalid request at once', async () => {
     const refusal = async (metadata: string, tags: Record<string, string>) => {
       const reply = await manage(metadata, tags);

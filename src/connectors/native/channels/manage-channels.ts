@@ -52,7 +52,9 @@ const REQUESTS: Readonly<Record<string, ManagementRequest>> = {
   'create-channel': (service, tags) => createChannel(service, typeOf(tags), tags.get('channel') ?? ''),
   'delete-channel': (service, tags) => deleteChannel(service, typeOf(tags), tags.get('channel') ?? ''),
   [LIST]: async ({ channelLists }, tags) => {
-    const list = await channelLists.list(typeOf(tags), tags.get('channel_search') ?? '');
+    // The Go SDK, and so KubeMQ's scaler for KEDA, sends the second tag.
+    const search = tags.get('channel_search') ?? tags.get('search') ?? '';
+    const list = await channelLists.list(typeOf(tags), search);
     if (typeof list === 'string') throw new ManagementError(list);
     return Buffer.from(JSON.stringify(list));
   },
