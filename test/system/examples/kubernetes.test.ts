@@ -1,0 +1,44 @@
+import { afterAll, beforeAll, describe, it } from 'vitest';
+import type { RunningBroker } from '../../../src/app/index.js';
+import type { Endpoint } from '../../rig/clients/client.js';
+import { startServer } from '../../support/broker/server.js';
+import { TestAuthority } from '../../support/harness/certificates.js';
+import { program } from '../../support/harness/foreign.js';
+import { checkKedaExample } from '../../support/kubernetes/keda.js';
+import { checkTopologyExample } from '../../support/kubernetes/topology-operator.js';
+
+const promtool = program('promtool');
+const ADMIN = { name: 'admin', password: 'admin-secret', admin: true };
+
+describe.each(['an open', 'a secured'])('examples/kubernetes on %s broker', { timeout: 120_000 }, (kind) => {
+  let running: RunningBroker;
+  let broker: Endpoint;
+
+  beforeAll(async () => {
+    const issuer = kind === 'a secured' ? await TestAuthority.create() : undefined;
+    const server = await issuer?.server();
+    running = await startServer({
+      config: {
+        connectors: { amqp: { managementEnable: true, managementPort: 0, tlsPort: 0 } },
+        ...(server && {
+          security: { certData: server.certificate, keyData: server.key },
+          authentication: { enable: true, metrics: true, users: [ADMIN] },
+          authorization: { isolateUsers: true },
+        }),
+      },
+    });
+    const login = { user: ADMIN.name, token: ADMIN.password, bearer: `${ADMIN.name}~${ADMIN.password}` };
+    broker = {
+      port: (listener) => running.address(listener).port,
+      ...(issuer && { authority: issuer.certificate, login }),
+    };
+  }, 120_000);
+  afterAll(() => running.stop(0));
+
+  it.skipIf(promtool === undefined)("gives KEDA's scalers the right numbers", () =>
+    checkKedaExample({ broker, nodes: [broker], promtool: promtool! }),
+  );
+
+  // Its first user makes an open broker's AMQP port ask for logins.
+  it("gives the topology operator's resources", () => checkTopologyExample(broker));
+});
