@@ -38,6 +38,24 @@ describe('the advertised address', () => {
     expect(configuredEndpoints(withDefault).get('kafka-tls')).toEqual({ host: 'mq', port: 9094 });
   });
 
+  it('belongs to a TLS port that leaves the login to the other settings, with `tls` and no protocol', () => {
+    const listeners = [
+      { name: 'inside', port: 9093, tls: true },
+      { name: 'outside', port: 9094, tls: true, advertisedHost: 'mq.example.com' },
+    ];
+    const config = configOf({ listeners });
+    expect(listenersOf(config)).toMatchObject([
+      { name: 'kafka-tls', hasTls: true, protocol: undefined },
+      { name: 'kafka-outside', hasTls: true, protocol: undefined },
+    ]);
+    expect(listenerProblems(config, { hasCertificate: true, allowPlain: false })).toEqual([]);
+    expect(listenerProblems(config, { hasCertificate: false, allowPlain: false })).toHaveLength(2);
+    const contradicting = configOf({ listeners: [{ ...listeners[0], protocol: 'PLAINTEXT' }] });
+    expect(listenerProblems(contradicting, { hasCertificate: true, allowPlain: true })).toEqual([
+      expect.stringContaining('has `tls: true`, but uses PLAINTEXT'),
+    ]);
+  });
+
   it.each(['mq:9092', 'PLAINTEXT://mq', 'a b'])('cannot be the host %s', (advertisedHost) => {
     expect(() => configOf({ advertisedHost })).toThrow('without a scheme or a port');
   });

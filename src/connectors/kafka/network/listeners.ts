@@ -26,16 +26,21 @@ export interface KafkaListener {
 
 const LIST_VARIABLE = 'CONNECTORS_KAFKA_LISTENERS';
 
-function usesTls(protocol: SecurityProtocol | undefined): boolean {
+function usesTls(protocol: SecurityProtocol): boolean {
   return protocol === 'SSL' || protocol === 'SASL_SSL';
+}
+
+/** The listener's `protocol`, or the one without a login that has the same transport. */
+function protocolOf({ protocol, tls = false }: ListenerDefinition): SecurityProtocol {
+  return protocol ?? (tls ? 'SSL' : 'PLAINTEXT');
 }
 
 export function listenersOf(config: KafkaConfig): readonly KafkaListener[] {
   if (config.listeners.length === 0) return [mainListener(config, false), mainListener(config, true)];
   return config.listeners.map((definition) => {
-    const hasTls = usesTls(definition.protocol);
     const own = listedListener(definition, config);
-    if (definition !== config.listeners.find(({ protocol }) => usesTls(protocol) === hasTls)) return own;
+    const { hasTls } = own;
+    if (definition !== config.listeners.find((one) => usesTls(protocolOf(one)) === hasTls)) return own;
     const { name, title, port, yieldsPort, variable, advertisedPort } = mainListener(config, hasTls);
     const setPort = yieldsPort === true ? {} : { port, variable, yieldsPort: false };
     return { ...own, name, title, ...setPort, advertisedPort: own.advertisedPort || advertisedPort };
@@ -71,7 +76,7 @@ function listedListener(definition: ListenerDefinition, config: KafkaConfig): Ka
     port,
     yieldsPort: optional && port !== 0,
     variable: LIST_VARIABLE,
-    hasTls: usesTls(protocol),
+    hasTls: usesTls(protocolOf(definition)),
     protocol,
     advertisedHost: advertisedHost ?? config.advertisedHost,
     advertisedPort,
@@ -98,7 +103,13 @@ export function whyClosed(protocol: SecurityProtocol, security: PortSecurity): s
 export function listenerProblems(config: KafkaConfig, security: PortSecurity): readonly string[] {
   const names = config.listeners.map(({ name }) => name.toLowerCase());
   const addresses = listenersOf(config).map(({ name }) => name);
-  return config.listeners.flatMap(({ name, protocol = 'PLAINTEXT' }, index) => {
+  return config.listeners.flatMap((definition, index) => {
+    const { name, tls } = definition;
+    const protocol = protocolOf(definition);
+    if (tls !== undefined && tls !== usesTls(protocol))
+      return [
+        `${LIST_VARIABLE}: the listener ${name} has \`tls: ${tls}\`, but uses ${protocol}. Remove one of the two`,
+      ];
     const isRepeated = [names, addresses].some((list) => list.indexOf(list[index] ?? '') !== index);
     const problem = isRepeated ? 'has the name of an earlier one. Rename it' : whyClosed(protocol, security);
     return problem === undefined ? [] : [`${LIST_VARIABLE}: the listener ${name} ${problem}`];
