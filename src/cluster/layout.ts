@@ -12,6 +12,10 @@ export function aboutEndpoints(endpoints: Endpoints): MemberAbout {
   return Object.keys(endpoints).length === 0 ? {} : { endpoints: JSON.stringify(endpoints) };
 }
 
+export function endpointsOf({ about }: Member): Endpoints {
+  return JSON.parse(String(about?.['endpoints'] ?? '{}')) as Endpoints;
+}
+
 export function layoutOf(
   members: readonly Member[],
   listener: string,
@@ -20,8 +24,8 @@ export function layoutOf(
   const endpoints = new Map<string, Endpoint>();
   const leaders = new Map<number, { readonly id: string; readonly epoch: number }>();
   for (const member of members) {
-    const { id, about } = member;
-    const endpoint = (JSON.parse(String(about?.['endpoints'] ?? '{}')) as Endpoints)[listener];
+    const { id } = member;
+    const endpoint = endpointsOf(member)[listener];
     if (endpoint !== undefined) endpoints.set(id, endpoint);
     // With one partition, only the role says who leads.
     const { role, epoch: controllerEpoch } = controllerReportOf(member);

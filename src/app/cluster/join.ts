@@ -30,6 +30,7 @@ import { bucketName, planClusterStreams } from './streams.js';
 import { JournalGuard } from './inventory/guard.js';
 import { Inventory, upTo } from './inventory/inventory.js';
 import { openRecords } from './inventory/records.js';
+import { recordInstallation, refuseOtherInstallation } from './installation.js';
 import { natsFiles, requireNatsFiles } from './nats-files.js';
 import { refuseOlderNodes } from './older-nodes.js';
 import type { Config } from '../settings.js';
@@ -98,6 +99,7 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
     const config = keepingPartitions(planned, streams.partitionsFound);
     const records = await openRecords(nc, bucketName(parts.config));
     if (parts.mustExist !== true && parts.isPatient !== true) await refuseOlderNodes(records, config, clock);
+    await refuseOtherInstallation(records, config);
     const isPartitioned = partitions > 1;
     const inventory = new Inventory({ name: nats.name, nodeId: id, isPartitioned, records, streams, clock });
     const guard = new JournalGuard({ inventory, problems, clock, log });
@@ -121,6 +123,7 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
       await coordinator.close();
       throw error;
     };
+    await recordInstallation(records, config).catch(leave);
     await inventory.load().catch(leave);
     const bus = await openNatsBus({ subjects, coordinator, prefix: nats.name, clock, log }).catch(leave);
     const health = await createHealthMonitor({ ...parts, config, nc, coordinator, bus });

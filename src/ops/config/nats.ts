@@ -30,6 +30,11 @@ export const natsSettings = v.object({
     'Name of the Polymq cluster, the same on all its nodes. It is the prefix of the streams, subjects and key-value ' +
       'bucket in NATS.',
   ),
+  installation: textSetting(
+    '',
+    'Identifies the installation that this node belongs to. The cluster records the first value that it sees, and a node with another ' +
+      'value does not join. The Helm chart sets it to the name of its Service. A node without a value joins any cluster of its `NATS_NAME`.',
+  ),
   requireExisting: switchSetting(
     "Never begin an empty cluster. If NATS has none of this cluster's streams, the node waits and is not ready. Set it after the " +
       "cluster's first start.",

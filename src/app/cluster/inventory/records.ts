@@ -1,4 +1,4 @@
-// The inventory's keys in the cluster's bucket: `identity`, and `partitions.{n}`. Older releases ignore them.
+// The inventory's keys in the cluster's bucket: `identity`, `installation` and `partitions.{n}`. Older releases ignore them.
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { Kvm, type KV } from '@nats-io/kv';
 import type { NatsConnection } from '@nats-io/transport-node';
@@ -90,6 +90,8 @@ class Entry<T> {
 
 export class Records {
   readonly cluster: Entry<ClusterRecord>;
+  /** The `NATS_INSTALLATION` of the first node that had one. */
+  readonly installation: Entry<string>;
   readonly #kv: KV;
   readonly #memberIds: () => Promise<readonly string[]>;
 
@@ -97,6 +99,7 @@ export class Records {
     this.#kv = kv;
     this.#memberIds = memberIds;
     this.cluster = new Entry(kv, 'identity');
+    this.installation = new Entry(kv, 'installation');
   }
 
   /** For a node that has not joined. A member asks its coordinator. */

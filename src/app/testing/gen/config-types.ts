@@ -37,6 +37,7 @@ export interface TestBrokerConfig {
         readonly url?: string | readonly string[] | undefined;
         readonly monitorUrl?: string | readonly string[] | undefined;
         readonly name?: string | undefined;
+        readonly installation?: string | undefined;
         readonly requireExisting?: boolean | undefined;
         readonly replicas?: number | undefined;
         readonly partitions?: number | undefined;
@@ -1132,6 +1133,7 @@ export interface TestBrokerConfig {
                     readonly name?: string | undefined;
                     readonly port?: number | undefined;
                     readonly protocol?: 'PLAINTEXT' | 'SSL' | 'SASL_PLAINTEXT' | 'SASL_SSL' | undefined;
+                    readonly tls?: boolean | undefined;
                     readonly advertisedHost?: string | undefined;
                     readonly advertisedPort?: number | undefined;
                     readonly optional?: boolean | undefined;

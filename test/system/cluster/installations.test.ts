@@ -1,0 +1,38 @@
+// Two installations on the same NATS servers, as two releases of the Helm chart are.
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { startKafkaNode } from '../../support/cluster/nats-node.js';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+
+const PROD = 'polymq.prod.svc';
+const STAGING = 'polymq.staging.svc';
+
+async function setUp() {
+  const nats = await startNats();
+  onTestFinished(() => nats.stop());
+  return (installation: string, { name = 'polymq', advertisedHost = installation } = {}) =>
+    startKafkaNode({ url: nats.url, partitions: 2, name, installation }, { advertisedHost });
+}
+
+describe.skipIf(natsMissing !== undefined)('a node of another installation', () => {
+  it('does not join, also while all nodes of the cluster are stopped, and is told how to go on', async () => {
+    const start = await setUp();
+    await (await start(PROD)).stop();
+    await expect(start(STAGING)).rejects.toThrow(
+      `it belongs to the installation ${PROD}, and this node belongs to ${STAGING}. For a separate cluster on the same NATS servers, set NATS_NAME`,
+    );
+    await start(PROD);
+    await start('');
+    await start(STAGING, { name: 'staging' });
+  });
+
+  it.each([PROD, 'kafka.prod.svc'])(
+    'does not join nodes that record no installation and advertise %s, but their successors do',
+    async (advertisedHost) => {
+      const start = await setUp();
+      await start('', { advertisedHost });
+      await expect(start(STAGING)).rejects.toThrow(`it belongs to the installation ${advertisedHost}`);
+      await start(PROD, { advertisedHost });
+      await expect(start(STAGING)).rejects.toThrow(`it belongs to the installation ${PROD}`);
+    },
+  );
+});
