@@ -1,9 +1,10 @@
-// `npm run generate -- settings`: writes docs/settings.md, docs/strict-mode.md, the list of KubeMQ's variables, the test kit's types and the NATS settings in deploy/README.md. Tests say when they are out of date.
+// `npm run generate -- settings`: writes docs/settings.md, docs/strict-mode.md, the list of KubeMQ's variables, the test kit's types, the NATS settings in deploy/README.md and the Helm chart's copies of other files. Tests say when they are out of date.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatted } from './formatted.js';
 import { SETTINGS } from '../src/app/settings.js';
 import { configurationPage } from '../src/ops/config/page.js';
+import { chartFiles } from './chart-files.js';
 import { CONFIG_TYPES_FILE, configTypes } from './config-types.js';
 import { KUBEMQ_PAGE_FILE, kubemqPage } from './kubemq-page.js';
 import { NATS_GUIDE_FILE, natsGuide } from './nats-guide.js';
@@ -16,3 +17,4 @@ writeFileSync(STRICT_PAGE_FILE, await strictPage());
 writeFileSync(STRICT_NAMES_FILE, await strictNames());
 writeFileSync(KUBEMQ_PAGE_FILE, await kubemqPage());
 writeFileSync(NATS_GUIDE_FILE, natsGuide());
+for (const [path, text] of chartFiles()) writeFileSync(path, text);

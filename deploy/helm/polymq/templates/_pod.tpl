@@ -1,5 +1,12 @@
 {{/* The pod template of both modes. */}}
 {{- define "polymq.pod" -}}
+{{- include "polymq.withOverrides" (list (include "polymq.ownPod" .) .Values.podOverrides) -}}
+{{- end }}
+
+{{- define "polymq.ownPod" -}}
+{{- $tls := include "polymq.tls" . | fromYaml -}}
+{{- $hasConfig := include "polymq.config" . -}}
+{{- $trustsOwnNats := and (include "polymq.runsNats" .) (include "polymq.isSecured" .) -}}
 {{- $cluster := eq .Values.mode "cluster" -}}
 {{- $natsSecret := ternary .Values.cluster.nats.credentialsSecret "" $cluster -}}
 {{- if and .Values.config .Values.existingConfigSecret -}}
@@ -8,35 +15,20 @@
 metadata:
   labels:
     {{- merge (include "polymq.labels" . | fromYaml) .Values.podLabels | toYaml | nindent 4 }}
+  {{- with .Values.podAnnotations }}
   annotations:
-    {{- /* The broker reads its configuration file at start, so a change has to restart the pod. */}}
-    checksum/config: {{ include "polymq.config" . | sha256sum | quote }}
-    {{- with .Values.podAnnotations }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
-spec:
-  {{- /* Service links add variables such as API_PORT=tcp://10.0.0.1:80 for a Service named "api", which would be read as settings. */}}
-  enableServiceLinks: false
-  automountServiceAccountToken: false
-  terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
-  securityContext:
-    {{- toYaml .Values.podSecurityContext | nindent 4 }}
-  {{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" "affinity" }}
-  {{- with get $.Values $field }}
-  {{ $field }}:
     {{- toYaml . | nindent 4 }}
   {{- end }}
+spec:
+  {{- include "polymq.sharedPodFields" . | nindent 2 }}
+  terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+  {{- with .Values.affinity }}
+  affinity:
+    {{- toYaml . | nindent 4 }}
   {{- end }}
   {{- if and $cluster (not .Values.affinity) }}
   affinity:
-    podAntiAffinity:
-      preferredDuringSchedulingIgnoredDuringExecution:
-        - weight: 100
-          podAffinityTerm:
-            topologyKey: kubernetes.io/hostname
-            labelSelector:
-              matchLabels:
-                {{- include "polymq.selectorLabels" . | nindent 16 }}
+    {{- include "polymq.selectorLabels" . | include "polymq.apart" | nindent 4 }}
   {{- end }}
   containers:
     - name: polymq
@@ -45,23 +37,26 @@ spec:
       args: [serve]
       env:
         {{- include "polymq.env" . | nindent 8 }}
-      {{- with .Values.existingSecrets }}
+      {{- if or .Values.existingConfigMaps .Values.existingSecrets }}
       envFrom:
-        {{- range . }}
+        - configMapRef: { name: {{ include "polymq.fullname" . }}-listeners }
+        {{- range .Values.existingConfigMaps }}
+        - configMapRef: { name: {{ quote . }} }
+        {{- end }}
+        {{- range .Values.existingSecrets }}
         - secretRef: { name: {{ quote . }} }
         {{- end }}
       {{- end }}
       ports:
-        {{- range $name, $port := include "polymq.ports" . | fromYaml }}
+        {{- range $name, $port := include "polymq.containerPorts" . | fromYaml }}
         - { name: {{ $name }}, containerPort: {{ $port }} }
         {{- end }}
-      {{- $https := include "polymq.requiresTls" . }}
       {{- range $kind, $probe := .Values.probes }}
       {{ $kind }}Probe:
-        {{- if and $https (eq $.Values.tls.clientCertificates "required") }}
+        {{- if $tls.needsClientCertificate }}
         tcpSocket: { port: api }
         {{- else }}
-        httpGet: { path: {{ quote $probe.path }}, port: api, scheme: {{ if $https }}HTTPS{{ else }}HTTP{{ end }} }
+        httpGet: { path: {{ quote $probe.path }}, port: api, scheme: {{ if $tls.isRequired }}HTTPS{{ else }}HTTP{{ end }} }
         {{- end }}
         {{- with omit $probe "path" }}
         {{- toYaml . | nindent 8 }}
@@ -78,42 +73,71 @@ spec:
       securityContext:
         {{- toYaml .Values.securityContext | nindent 8 }}
       volumeMounts:
+        {{- if not $cluster }}
         - { name: data, mountPath: /data }
-        {{- if or .Values.config .Values.existingConfigSecret }}
+        {{- end }}
+        {{- if or $hasConfig .Values.existingConfigSecret }}
         - { name: config, mountPath: /etc/polymq/config, readOnly: true }
         {{- end }}
-        {{- if .Values.tls.existingSecret }}
+        {{- if $tls.secret }}
         - { name: tls, mountPath: /etc/polymq/tls, readOnly: true }
         {{- end }}
         {{- if $natsSecret }}
         - { name: nats, mountPath: /etc/polymq/nats, readOnly: true }
         {{- end }}
+        {{- if $trustsOwnNats }}
+        - { name: nats-tls, mountPath: /etc/polymq/nats-tls, readOnly: true }
+        {{- end }}
         {{- range $index, $mount := .Values.secretMounts }}
         - { name: secret-{{ $index }}, mountPath: {{ quote $mount.mountPath }}, readOnly: true }
         {{- end }}
-  {{- $volumes := list }}
-  {{- if $cluster }}
-  {{- /* A cluster node stores nothing locally. This volume only stands in for the one that the image declares. */}}
-  {{- $volumes = append $volumes (dict "name" "data" "emptyDir" (dict)) }}
-  {{- else if .Values.persistence.existingClaim }}
-  {{- $volumes = append $volumes (dict "name" "data" "persistentVolumeClaim" (dict "claimName" .Values.persistence.existingClaim)) }}
-  {{- end }}
-  {{- if .Values.config }}
-  {{- $volumes = append $volumes (dict "name" "config" "configMap" (dict "name" (include "polymq.fullname" .))) }}
-  {{- end }}
-  {{- $secrets := dict "config" .Values.existingConfigSecret "tls" .Values.tls.existingSecret "nats" $natsSecret }}
-  {{- range $index, $mount := .Values.secretMounts }}
-  {{- $_ := set $secrets (printf "secret-%d" $index) $mount.secretName }}
-  {{- end }}
-  {{- range $name, $secret := $secrets }}
-  {{- if $secret }}
-  {{- $volumes = append $volumes (dict "name" $name "secret" (dict "secretName" $secret)) }}
-  {{- end }}
-  {{- end }}
-  {{- with $volumes }}
   volumes:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
+    {{- if and (not $cluster) .Values.persistence.existingClaim }}
+    - { name: data, persistentVolumeClaim: { claimName: {{ quote .Values.persistence.existingClaim }} } }
+    {{- end }}
+    {{- if $hasConfig }}
+    - { name: config, configMap: { name: {{ include "polymq.configName" . }} } }
+    {{- end }}
+    {{- range $name, $secret := dict "config" .Values.existingConfigSecret "tls" $tls.secret "nats" $natsSecret }}
+    {{- if $secret }}
+    - { name: {{ $name }}, secret: { secretName: {{ quote $secret }} } }
+    {{- end }}
+    {{- end }}
+    {{- if $trustsOwnNats }}
+    - { name: nats-tls, secret: { secretName: {{ include "polymq.natsName" . }}, items: [{ key: ca.crt, path: ca.crt }] } }
+    {{- end }}
+    {{- range $index, $mount := .Values.secretMounts }}
+    - { name: secret-{{ $index }}, secret: { secretName: {{ quote $mount.secretName }} } }
+    {{- end }}
+{{- end }}
+
+{{/* An affinity that prefers a different Kubernetes node for each pod with the given labels. */}}
+{{- define "polymq.apart" -}}
+podAntiAffinity:
+  preferredDuringSchedulingIgnoredDuringExecution:
+    - weight: 100
+      podAffinityTerm:
+        topologyKey: kubernetes.io/hostname
+        labelSelector:
+          matchLabels:
+            {{- . | nindent 12 }}
+{{- end }}
+
+{{/*
+The fields that the pods of the broker, of NATS and of the jobs share. Service links are off, because they add variables such as
+API_PORT=tcp://10.0.0.1:80 for a Service named "api", which would be read as settings.
+*/}}
+{{- define "polymq.sharedPodFields" -}}
+enableServiceLinks: false
+automountServiceAccountToken: false
+securityContext:
+  {{- toYaml .Values.podSecurityContext | nindent 2 }}
+{{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" }}
+{{- with get $.Values $field }}
+{{ $field }}:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{- define "polymq.image" -}}

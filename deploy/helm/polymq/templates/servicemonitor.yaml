@@ -22,12 +22,18 @@ spec:
       {{- else if include "polymq.requiresTls" . }}
       {{- /* Prometheus dials a pod's address, which no certificate has. */}}
       tlsConfig:
-        serverName: {{ include "polymq.fullname" . }}.{{ .Release.Namespace }}.svc
+        serverName: {{ include "polymq.host" . }}
+        {{- with (include "polymq.tls" . | fromYaml).secret }}
         ca:
-          secret: { name: {{ quote .Values.tls.existingSecret }}, key: ca.crt }
+          secret: { name: {{ quote . }}, key: ca.crt }
+        {{- end }}
       {{- end }}
-      {{- with .Values.serviceMonitor.tokenSecret }}
+      {{- if .Values.serviceMonitor.tokenSecret }}
       authorization:
-        credentials: { name: {{ quote . }}, key: token }
+        credentials: { name: {{ quote .Values.serviceMonitor.tokenSecret }}, key: token }
+      {{- else if include "polymq.isSecured" . }}
+      basicAuth:
+        username: { name: {{ include "polymq.nameOf" (list . "metrics") }}, key: username }
+        password: { name: {{ include "polymq.nameOf" (list . "metrics") }}, key: password }
       {{- end }}
 {{- end }}

@@ -6,9 +6,10 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "polymq.labels" . | nindent 4 }}
+  {{- include "polymq.restoreAnnotation" . | nindent 2 }}
 spec:
   # A second replica would be a separate broker with its own messages. Use cluster mode for more pods.
-  replicas: 1
+  replicas: {{ if include "polymq.isRestoring" . }}0{{ else }}1{{ end }}
   serviceName: {{ include "polymq.fullname" . }}-headless
   # With the default policy, an upgrade cannot replace a pod that a bad setting keeps from starting.
   podManagementPolicy: Parallel
@@ -28,6 +29,6 @@ spec:
         {{- end }}
         resources:
           requests:
-            storage: {{ quote .Values.persistence.size }}
+            storage: {{ include "polymq.claimTemplateSize" (list . (include "polymq.fullname" .) "persistence.size" .Values.persistence.size) | quote }}
   {{- end }}
 {{- end }}

@@ -60,25 +60,27 @@ export function brokerFiles(broker: SecuredBroker): readonly NewFile[] {
   ];
 }
 
+/** The settings of a secured broker by key, apart from its certificate, its users and its protocols. */
+export const SECURED_SETTINGS: Readonly<Record<string, unknown>> = {
+  'security.auditLog': true,
+  'authentication.enable': true,
+  'authentication.metrics': true,
+  'authentication.oidc.separateUsers': true,
+  'authorization.isolateUsers': true,
+  ...Object.fromEntries(DESCRIPTORS.flatMap(({ recommended = {} }) => Object.entries(recommended))),
+};
+
 function configText({ verifier, settings = {} }: SecuredBroker): string {
-  const document = new Document({
-    security: {
-      certFilename: besideConfig('server.pem'),
-      keyFilename: besideConfig('server.key'),
-      auditLog: true,
-    },
-    authentication: {
-      enable: true,
-      metrics: true,
-      users: [{ name: ADMINISTRATOR, admin: true, verifier }],
-      oidc: { separateUsers: true },
-    },
-    authorization: { isolateUsers: true },
-  });
-  for (const key of CONNECTOR_SWITCHES) document.setIn(key.split('.'), true);
-  for (const { recommended = {} } of DESCRIPTORS)
-    for (const [key, value] of Object.entries(recommended)) document.setIn(key.split('.'), value);
-  for (const [key, value] of Object.entries(settings)) document.setIn(key.split('.'), value);
+  const document = new Document({});
+  const all = {
+    'security.certFilename': besideConfig('server.pem'),
+    'security.keyFilename': besideConfig('server.key'),
+    'authentication.users': [{ name: ADMINISTRATOR, admin: true, verifier }],
+    ...SECURED_SETTINGS,
+    ...Object.fromEntries(CONNECTOR_SWITCHES.map((key) => [key, true])),
+    ...settings,
+  };
+  for (const [key, value] of Object.entries(all)) document.setIn(key.split('.'), value);
   document.commentBefore =
     ' Keep this file private: a verifier includes a signing key. Turn off the protocols that you do not use.';
   return document.toString({ lineWidth: 0 });

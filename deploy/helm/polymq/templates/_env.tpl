@@ -1,0 +1,104 @@
+{{/* The container's environment. A setting that contradicts the chart is refused, because the chart would silently override it. */}}
+{{- define "polymq.env" -}}
+{{- $env := dict -}}
+{{- range $name, $value := .Values.settings -}}
+  {{- /* JSON keeps large numbers out of scientific notation, and is how a variable holds a list of declarations. */ -}}
+  {{- if not (kindIs "invalid" $value) -}}
+    {{- $_ := set $env $name (ternary $value (toJson $value) (kindIs "string" $value)) -}}
+  {{- end -}}
+{{- end -}}
+{{- $config := include "polymq.config" . | fromYaml -}}
+{{- $existingConfig := include "polymq.existingConfig" . | fromYaml -}}
+{{- $existingVariables := include "polymq.existingVariables" . | fromYaml -}}
+{{- $switchesBelowVariables := include "polymq.switches" . | fromYaml -}}
+{{- range $name, $setting := include "polymq.managedSettings" . | fromYaml -}}
+  {{- $value := ternary (toString $setting.value) "" (hasKey $setting "value") -}}
+  {{- $inFile := include "polymq.valueAt" (list $config $setting.key) -}}
+  {{- range $place, $given := dict (print "settings." $name) (get $env $name) (print "config." $setting.key) $inFile -}}
+    {{- if not (has (lower $given) (list "" (lower $value))) -}}
+      {{- fail (printf "%s conflicts with a setting that the chart controls. Remove it and use the chart value %s instead." $place $setting.from) -}}
+    {{- end -}}
+  {{- end -}}
+  {{- /* A listener that the file in a Secret turns off stays off. */ -}}
+  {{- $inExistingFile := include "polymq.valueAt" (list $existingConfig $setting.key) | lower -}}
+  {{- if and (include "polymq.isSwitch" $setting) (has $inExistingFile (list "false" "0" "no" "off")) -}}
+    {{- $value = "false" -}}
+  {{- end -}}
+  {{- if and $value (not (and (eq $value "true") (hasKey $switchesBelowVariables $name))) }}{{ $_ := set $env $name $value }}{{ end -}}
+{{- end -}}
+{{- /* The chart's defaults. A variable would override the configuration file and the Secrets' variables, so they are left out if those set them. */ -}}
+{{- $defaults := dict -}}
+{{- if include "polymq.isSecured" . }}{{ $defaults = .Files.Get "gen/secured.yaml" | fromYaml }}{{ end -}}
+{{- if eq .Values.mode "cluster" -}}
+  {{- $_ := set $defaults "NATS_INSTALLATION" (dict "key" "nats.installation" "value" (include "polymq.host" .)) -}}
+{{- end -}}
+{{- range $name, $setting := $defaults -}}
+  {{- $inFiles := print (include "polymq.valueAt" (list $config $setting.key)) (include "polymq.valueAt" (list $existingConfig $setting.key)) -}}
+  {{- if not (or $inFiles (hasKey $env $name) (hasKey $existingVariables $name)) }}{{ $_ := set $env $name (toString $setting.value) }}{{ end -}}
+{{- end -}}
+{{- /* An existing cluster's partitions must not depend on whether the chart can read its Secrets. */ -}}
+{{- $plansPartitions := include "polymq.plansPartitions" . -}}
+{{- if and $plansPartitions (not (or .Values.existingConfigSecret .Values.existingSecrets .Values.existingConfigMaps)) -}}
+  {{- $_ := set $env "NATS_PARTITIONS" "4" -}}
+{{- end -}}
+{{- if or $config .Values.config .Values.existingConfigSecret -}}
+  {{- $_ := set $env "POLYMQ_CONFIG" "/etc/polymq/config/polymq.yaml" -}}
+{{- end -}}
+{{- /* Lets `kubectl exec … -- polymq` find the API on any port, and trust its certificate. */ -}}
+{{- $requiresTls := include "polymq.requiresTls" . -}}
+{{- if not (hasKey $env "POLYMQ_API") -}}
+  {{- $_ := set $env "POLYMQ_API" (printf "%s://127.0.0.1:%d" (ternary "https" "http" (not (empty $requiresTls))) (int .Values.listeners.api.port)) -}}
+{{- end -}}
+{{- if and $requiresTls (not (or (hasKey $env "POLYMQ_CA") (hasKey $existingVariables "POLYMQ_CA"))) -}}
+  {{- with include "polymq.authorityFile" . }}{{ $_ := set $env "POLYMQ_CA" . }}{{ end -}}
+{{- end -}}
+{{- range $name, $value := $env }}
+{{- /* Kubernetes expands $(NAME) in a value and turns $$ into $. */}}
+- { name: {{ $name }}, value: {{ replace "$" "$$" $value | toJson }} }
+{{- end }}
+{{- /* The value is not in the pod template, so a change of the replicas replaces no pod. Only a new cluster uses it. */ -}}
+{{- if and $plansPartitions (not (or (hasKey $env "NATS_INITIAL_NODES") (hasKey ($config.nats | default dict) "initialNodes"))) }}
+- name: NATS_INITIAL_NODES
+  valueFrom: { configMapKeyRef: { name: {{ include "polymq.fullname" . }}-size, key: initialNodes } }
+{{- end }}
+{{- if include "polymq.isSecured" . }}
+{{ include "polymq.adminEnv" . }}
+- name: METRICS_PASSWORD
+  valueFrom: { secretKeyRef: { name: {{ include "polymq.nameOf" (list . "metrics") }}, key: password } }
+{{- if include "polymq.runsNats" . }}
+- name: NATS_PASSWORD
+  valueFrom: { secretKeyRef: { name: {{ include "polymq.natsName" . }}, key: password } }
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Not empty for a managed setting that opens or closes a listener. */}}
+{{- define "polymq.isSwitch" -}}
+{{- if and (hasPrefix "listeners." .from) (hasSuffix ".enabled" .from) }}true{{ end -}}
+{{- end }}
+
+{{/*
+The variables that turn listeners on, as YAML, for a broker that also takes variables from ConfigMaps or Secrets. They are then in a
+ConfigMap that the container reads before those, so that the chart never opens a port which one of them closes. Listeners that are
+off have `false` in the container's own variables, which come last.
+*/}}
+{{- define "polymq.switches" -}}
+{{- if or .Values.existingSecrets .Values.existingConfigMaps -}}
+{{- range $name, $setting := include "polymq.managedSettings" . | fromYaml }}
+{{- if include "polymq.isSwitch" $setting }}
+{{ $name }}: 'true'
+{{- end }}
+{{- end }}
+{{- end -}}
+{{- end }}
+
+{{/* Not empty when the chart chooses the partitions of a cluster, because neither `settings` nor `config` does. */}}
+{{- define "polymq.plansPartitions" -}}
+{{- $inFile := ((include "polymq.config" . | fromYaml).nats).partitions -}}
+{{- if and (eq .Values.mode "cluster") (not (or $inFile (.Values.settings).NATS_PARTITIONS)) }}true{{ end -}}
+{{- end }}
+
+{{/* Each version of the configuration file has its own ConfigMap, so the pods of the previous version never see a new file. */}}
+{{- define "polymq.configName" -}}
+{{ include "polymq.fullname" . }}-{{ include "polymq.config" . | sha256sum | trunc 10 }}
+{{- end }}
