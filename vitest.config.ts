@@ -204,6 +204,13 @@ export default defineConfig({
       { name: 'manual:pages', ...real, include: ['test/manual/pages.test.ts'] },
       { name: 'faults:failover', ...hosts, include: ['test/{failover,lease-ends}/*.test.ts'] },
       { name: 'faults:cluster', ...hosts, include: [CLUSTER_FAULTS], exclude: HEAVY },
+      {
+        name: 'kubernetes:chart',
+        ...hosts,
+        testTimeout: 1_200_000,
+        hookTimeout: 1_200_000,
+        include: ['test/kubernetes/*.test.ts'],
+      },
       { name: 'terraform:providers', ...real, include: ['test/terraform/**/*.test.ts'] },
     ].map((test) => ({
       test,

@@ -29,7 +29,7 @@ import { createHealthMonitor } from './health.js';
 import { bucketName, planClusterStreams } from './streams.js';
 import { JournalGuard } from './inventory/guard.js';
 import { Inventory, upTo } from './inventory/inventory.js';
-import { openRecords } from './inventory/records.js';
+import { openRecords, type Records } from './inventory/records.js';
 import { recordInstallation, refuseOtherInstallation } from './installation.js';
 import { natsFiles, requireNatsFiles } from './nats-files.js';
 import { refuseOlderNodes } from './older-nodes.js';
@@ -98,8 +98,7 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
     const streams = await planClusterStreams({ nc, config: planned, partitions, problems, clock, log });
     const config = keepingPartitions(planned, streams.partitionsFound);
     const records = await openRecords(nc, bucketName(parts.config));
-    if (parts.mustExist !== true && parts.isPatient !== true) await refuseOlderNodes(records, config, clock);
-    await refuseOtherInstallation(records, config);
+    await requireFit(records, { ...parts, config });
     const isPartitioned = partitions > 1;
     const inventory = new Inventory({ name: nats.name, nodeId: id, isPartitioned, records, streams, clock });
     const guard = new JournalGuard({ inventory, problems, clock, log });
@@ -127,18 +126,13 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
     await inventory.load().catch(leave);
     const bus = await openNatsBus({ subjects, coordinator, prefix: nats.name, clock, log }).catch(leave);
     const health = await createHealthMonitor({ ...parts, config, nc, coordinator, bus });
+    const leadershipName = leadershipNameOf(CONTROLLER);
     return {
       partitions: keepingPartitions(config, inventory.partitionCount).nats.partitions,
       coordinator,
       bus,
       problems,
-      connections: new ForwardedConnections({
-        coordinator,
-        bus,
-        leadershipName: leadershipNameOf(CONTROLLER),
-        clock,
-        log,
-      }),
+      connections: new ForwardedConnections({ coordinator, bus, leadershipName, clock, log }),
       inventory,
       guard,
       health,
@@ -155,6 +149,12 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
     await nc.close();
     throw explainDenial(error);
   }
+}
+
+/** Rejects with `precondition` if this node must not become a member beside the present ones. It only reads. */
+async function requireFit(records: Records, { config, mustExist, isPatient, clock }: JoinParts): Promise<void> {
+  if (mustExist !== true && isPatient !== true) await refuseOlderNodes(records, config, clock);
+  await refuseOtherInstallation(records, config);
 }
 
 /**

@@ -3,6 +3,12 @@ import type { Step } from '../plan.js';
 import { IN_CLONE, NO_ENGINE, NPM_CI, SECURED, type Recipes } from './common.js';
 
 const secured = (count: number): Step => ({ count, testedBy: 'test/system/deploy/secured.test.ts' });
+const onKubernetes = (file: string): Step => ({ testedBy: `test/kubernetes/${file}.test.ts` });
+const rendered = (prints: string): Step => ({ replace: { 'helm install': 'helm template' }, prints });
+const chartValues = (prints: string): Step => ({
+  run: 'helm template polymq deploy/helm/polymq --set image.repository=polymq --values "$FILE"',
+  prints,
+});
 
 const NATS_URL = 'NATS_URL=nats-1:4222,nats-2:4222,nats-3:4222';
 /** Fewer partitions start faster. */
@@ -36,16 +42,6 @@ export const OPERATION: Recipes = {
           'exec polymq-1 polymq cluster status': 'config polymq-1',
         },
       },
-      'image.repository=registry.example.com/polymq\n': {
-        needs: ['helm'],
-        replace: { 'helm install': 'helm template' },
-        prints: 'kind: StatefulSet',
-      },
-      'mode: cluster': {
-        needs: ['helm'],
-        run: 'helm template polymq deploy/helm/polymq --values "$FILE"',
-        prints: 'kind: PodDisruptionBudget',
-      },
       '## NATS settings': { count: 2, testedBy: 'test/system/deploy/nats-settings.test.ts' },
       '## systemd': {
         needs: ['systemd-analyze', 'useradd'],
@@ -57,7 +53,33 @@ export const OPERATION: Recipes = {
         },
         after: `set -a; . /etc/polymq/polymq.env; set +a\n"$(npm prefix --global)"/bin/polymq serve --all`,
       },
-      '## A secured broker': secured(4),
+      '## A secured broker': secured(3),
+    },
+  },
+  'docs/kubernetes.md': {
+    setUp: IN_CLONE,
+    needs: ['helm'],
+    blocks: {
+      'image.repository=registry.example.com/polymq\n': rendered('kind: StatefulSet'),
+      '--set mode=cluster': rendered('name: polymq-nats'),
+      'helm test': onKubernetes('cluster'),
+      '### Configure': chartValues('priorityClassName: high-priority'),
+      'helm install nats': onKubernetes('own-nats'),
+      'nats-0.nats-headless': chartValues('kind: PodDisruptionBudget'),
+      '## Connect': chartValues('name: polymq-kafka'),
+      'secure:\n': chartValues('name: polymq-admin'),
+      'users add shop': onKubernetes('secured'),
+      'kubectl delete pods': onKubernetes('cluster'),
+      'networkPolicy:': chartValues('kind: NetworkPolicy'),
+      '### Keep users in a Secret': onKubernetes('secured'),
+      '### Use the files of `polymq secure`': secured(2),
+      '## Scale': chartValues('kind: StatefulSet'),
+      '## Upgrade': onKubernetes('cluster'),
+      'kind: PersistentVolumeClaim': onKubernetes('cluster'),
+      'backup: {': chartValues('kind: CronJob'),
+      'restore.claim=': onKubernetes('cluster'),
+      '## Monitor': chartValues('kind: PrometheusRule'),
+      '## Uninstall': onKubernetes('secured'),
     },
   },
   'docs/storage.md': { setUp: 'polymq serve\npolymq send orders hello\nstop_server' },

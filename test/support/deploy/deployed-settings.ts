@@ -4,8 +4,15 @@ import { readConfig } from '../../../src/app/read-config.js';
 import { SETTINGS, type Config } from '../../../src/app/settings.js';
 import type { TlsSource } from '../../../src/transport/net/tls-gate.js';
 
-/** Variables that the program reads although they are not settings. */
-const OTHER_VARIABLES = ['POLYMQ_CONFIG', 'POLYMQ_API'];
+/** Variables that the program reads although they are not settings. The chart's configuration file refers to the last two. */
+const OTHER_VARIABLES = [
+  'POLYMQ_CONFIG',
+  'POLYMQ_API',
+  'POLYMQ_CA',
+  'POLYMQ_TOKEN',
+  'ADMIN_PASSWORD',
+  'METRICS_PASSWORD',
+];
 
 /**
  * The configuration that a deployment file's variables give. Fails the test when one is not a setting or has a value that the broker
@@ -15,7 +22,10 @@ export async function deployedConfig(
   variables: Readonly<Record<string, string>>,
   { all = false, file = '' } = {},
 ): Promise<Config> {
-  const known = new Set([...SETTINGS.map(({ environment }) => environment), ...OTHER_VARIABLES]);
+  const known = new Set([
+    ...SETTINGS.flatMap(({ environment, otherEnvironments }) => [environment, ...otherEnvironments]),
+    ...OTHER_VARIABLES,
+  ]);
   expect(Object.keys(variables).filter((name) => !known.has(name))).toEqual([]);
   return (await readConfig({ flags: new Map(), environment: variables, file, all })).config;
 }

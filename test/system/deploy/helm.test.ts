@@ -1,48 +1,13 @@
-import { spawnSync, type SpawnSyncReturns } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
-import { parse, parseAllDocuments } from 'yaml';
-import { SETTINGS, type Config } from '../../../src/app/settings.js';
-import { VERSION } from '../../../src/app/version.js';
-import { ascending, deployedConfig, openPorts } from '../../support/deploy/deployed-settings.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { program } from '../../support/harness/foreign.js';
+import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { chartFiles } from '../../../scripts/chart-files.js';
 import { asNewCluster } from '../../../src/app/cluster/new-cluster.js';
-
-interface Named {
-  readonly name: string;
-}
-
-interface Container {
-  readonly env: readonly (Named & {
-    readonly value?: string;
-    readonly valueFrom?: { readonly configMapKeyRef: Named & { readonly key: string } };
-  })[];
-  readonly ports: readonly (Named & { readonly containerPort: number })[];
-  readonly volumeMounts: readonly (Named & { readonly mountPath: string })[];
-}
-
-/** The fields that the tests read by name. */
-interface Manifest {
-  readonly kind: string;
-  readonly metadata: Named & { readonly labels: object };
-  readonly data?: Readonly<Record<string, string>>;
-  readonly spec: {
-    readonly selector: { readonly matchLabels: object };
-    readonly ports?: readonly object[];
-    readonly volumeClaimTemplates?: readonly { readonly metadata: Named }[];
-    readonly template: {
-      readonly metadata: { readonly labels: object; readonly annotations: object };
-      readonly spec: { readonly containers: readonly [Container]; readonly volumes?: readonly Named[] };
-    };
-  };
-}
-
-const helm = program('helm', 'version');
-const chart = join(import.meta.dirname, '../../../deploy/helm/polymq');
-const scratch = temporaryFolder();
-afterAll(() => scratch.remove());
+import { SETTINGS } from '../../../src/app/settings.js';
+import { VERSION } from '../../../src/app/version.js';
+import { chart, chartRenderer, helm, type Named } from '../../support/deploy/chart.js';
+import { ascending, openPorts } from '../../support/deploy/deployed-settings.js';
 
 const CLUSTER = { mode: 'cluster', cluster: { nats: { url: 'nats-0.nats:4222,nats-1.nats:4222' } } };
 const TLS = { existingSecret: 'server-tls' };
@@ -64,44 +29,15 @@ const EVERYTHING = {
   podLabels: { team: 'shop' },
 };
 
-function run(command: readonly string[], values: object): SpawnSyncReturns<string> {
-  const file = join(scratch.path, 'values.json');
-  writeFileSync(file, JSON.stringify({ image: { repository: 'registry.example.com/polymq' }, ...values }));
-  return spawnSync(helm ?? '', [...command, chart, '--values', file], { encoding: 'utf8' });
-}
-
-function render(values: object) {
-  const { status, stdout, stderr } = run(['template', 'shop'], values);
-  expect(status, stderr).toBe(0);
-  const manifests = parseAllDocuments(stdout).map((document) => {
-    expect(document.errors).toEqual([]);
-    return document.toJS() as Manifest;
-  });
-  const find = (...kinds: string[]): Manifest | undefined =>
-    manifests.find(({ kind }) => kinds.includes(kind));
-  const workload = find('StatefulSet', 'Deployment')!;
-  const pod = workload.spec.template;
-  const [container] = pod.spec.containers;
-  const dataOf = (name: string) =>
-    manifests.find(({ kind, metadata }) => kind === 'ConfigMap' && metadata.name === name)?.data;
-  const env = Object.fromEntries(
-    container.env.map(({ name, value, valueFrom }) => {
-      const source = valueFrom?.configMapKeyRef;
-      // Kubernetes turns $$ into $.
-      return [name, source ? dataOf(source.name)![source.key]! : value!.split('$$').join('$')];
-    }),
-  );
-  const config = (): Promise<Config> => {
-    const file = join(scratch.path, 'polymq.yaml');
-    writeFileSync(file, dataOf(workload.metadata.name)?.['polymq.yaml'] ?? '');
-    return deployedConfig(env, { file });
-  };
-  return { kinds: manifests.map(({ kind }) => kind).sort(), find, workload, pod, container, env, config };
-}
+const { run, render } = chartRenderer();
 
 describe("the Helm chart's files", () => {
   it("deploy the package's version", () => {
     expect(parse(readFileSync(join(chart, 'Chart.yaml'), 'utf8'))).toMatchObject({ appVersion: VERSION });
+  });
+
+  it('are up to date (npm run generate -- settings)', () => {
+    for (const [path, text] of chartFiles()) expect(readFileSync(path, 'utf8'), path).toBe(text);
   });
 
   it('give the right configuration key for every variable that the chart controls', () => {
@@ -124,6 +60,7 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
       'cluster mode with every option',
       { ...EVERYTHING, mode: 'cluster', cluster: { nats: { url: 'nats:4222', credentialsSecret: 'nats' } } },
     ],
+    ['a secured cluster with its own NATS', { mode: 'cluster', secure: { enabled: true } }],
     ['TLS only, without SQS', { tls: TLS, listeners: { aws: { enabled: false } } }],
   ])('in %s', (_, values) => {
     it('passes helm lint --strict', () => {
@@ -149,9 +86,10 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
       const { container, pod, workload, env } = render(values);
       const claims = workload.spec.volumeClaimTemplates?.map(({ metadata }) => metadata) ?? [];
       const names = (list: readonly Named[]): string[] => list.map(({ name }) => name).sort();
-      expect(names(container.volumeMounts)).toEqual(names([...(pod.spec.volumes ?? []), ...claims]));
+      const { volumeMounts = [] } = container;
+      expect(names(volumeMounts)).toEqual(names([...(pod.spec.volumes ?? []), ...claims]));
       const isMounted = (path: string): boolean =>
-        container.volumeMounts.some(({ mountPath }) => `${path}/`.startsWith(`${mountPath}/`));
+        volumeMounts.some(({ mountPath }) => `${path}/`.startsWith(`${mountPath}/`));
       expect(Object.values(env).filter((value) => value.startsWith('/') && !isMounted(value))).toEqual([]);
     });
   });
@@ -179,10 +117,15 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
 
   it('runs a cluster as a Deployment on the given NATS servers', async () => {
     const { kinds, workload, pod, config } = render(CLUSTER);
-    expect(kinds).toEqual(['ConfigMap', 'Deployment', 'Service']);
-    expect(workload.spec).toMatchObject({ replicas: 3 });
+    expect(kinds).toEqual(['ConfigMap', 'Deployment', 'PodDisruptionBudget', 'Service']);
+    expect(workload.spec).toMatchObject({ replicas: 3, strategy: { rollingUpdate: { maxSurge: 0 } } });
     expect(pod.spec).toHaveProperty('affinity.podAntiAffinity');
-    expect(await config()).toMatchObject({ store: { engine: 'nats' }, nats: CLUSTER.cluster.nats });
+    // A local volume would make `kubectl drain` refuse the pod.
+    expect(pod.spec.volumes ?? []).toEqual([]);
+    expect(await config()).toMatchObject({
+      store: { engine: 'nats' },
+      nats: { ...CLUSTER.cluster.nats, name: 'polymq', installation: 'shop-polymq.default.svc' },
+    });
   });
 
   it.each([
@@ -256,24 +199,83 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
     });
   });
 
-  it('takes the configuration file as text, and restarts the pod when it changes', async () => {
+  it('takes the configuration file as text, and gives each version a ConfigMap of its own', async () => {
     const [warn, debug] = [
       render({ config: 'log:\n  level: warn\n' }),
       render({ config: 'log: { level: debug }' }),
     ];
     expect((await warn.config()).log.level).toBe('warn');
-    expect(warn.pod.metadata.annotations).not.toEqual(debug.pod.metadata.annotations);
+    expect(warn.pod.spec.volumes).not.toEqual(debug.pod.spec.volumes);
   });
 
   it('uses existing Secrets for variables and for the configuration file', () => {
-    const { container, pod, env, kinds } = render({
-      existingSecrets: ['keys'],
-      existingConfigSecret: 'file',
-    });
-    expect(container).toHaveProperty('envFrom', [{ secretRef: { name: 'keys' } }]);
+    const { pod, env } = render(
+      { existingSecrets: ['keys'], existingConfigSecret: 'file' },
+      { keys: { LOG_LEVEL: 'warn' } },
+    );
+    expect(env['LOG_LEVEL']).toBe('warn');
     expect(pod.spec.volumes).toEqual([{ name: 'config', secret: { secretName: 'file' } }]);
     expect(env['POLYMQ_CONFIG']).toBe('/etc/polymq/config/polymq.yaml');
-    expect(kinds).not.toContain('ConfigMap');
+  });
+
+  it('opens no port that a variable closes, under any of its names and from any place', async () => {
+    const switches = Object.keys(render({}).env).filter((name) => name.endsWith('_ENABLE'));
+    const names = SETTINGS.filter(({ environment }) => switches.includes(environment));
+    const closing = (nameOf: (setting: (typeof names)[number]) => string | undefined) =>
+      Object.fromEntries(names.map((setting) => [nameOf(setting) ?? setting.environment, 'false']));
+    const own = closing(({ environment }) => environment);
+    const other = closing(({ otherEnvironments }) => otherEnvironments[0]);
+    expect(other).toHaveProperty('CONNECTORS_REST_ENABLE');
+    for (const variables of [own, other])
+      for (const value of ['existingSecrets', 'existingConfigMaps'])
+        expect(openPorts(await render({ [value]: ['mine'] }, { mine: variables }).config())).toEqual([8080]);
+    expect(await render({ settings: { CONNECTORS_REST_ENABLE: false } }).config()).toMatchObject({
+      rest: { enable: false },
+    });
+  });
+
+  it("follows a certificate from KubeMQ's variables with its probes and ports", async () => {
+    const kubemq = { SECURITY_CERT_FILENAME: '/tls/cert.pem', SECURITY_KEY_FILENAME: '/tls/key.pem' };
+    const { container, config } = render(
+      { existingSecrets: ['kubemq'], tls: { fromVariables: true } },
+      { kubemq },
+    );
+    expect(container).toHaveProperty('readinessProbe.httpGet.scheme', 'HTTPS');
+    expect(render({ settings: kubemq }).container).toHaveProperty('readinessProbe.httpGet.scheme', 'HTTPS');
+    expect(ascending(container.ports.map(({ containerPort }) => containerPort))).toEqual(
+      openPorts(await config()),
+    );
+  });
+
+  it("overrides a pod's fields, and merges lists by name", () => {
+    const { pod, container, env } = render({
+      podOverrides: {
+        metadata: { labels: { team: 'shop' } },
+        spec: {
+          priorityClassName: 'high',
+          securityContext: { runAsUser: 2000, fsGroup: null },
+          containers: [
+            {
+              name: 'polymq',
+              env: [
+                { name: 'POLYMQ_API', value: 'http://other' },
+                { name: 'A', value: 'b' },
+              ],
+            },
+            { name: 'sidecar', image: 'sidecar' },
+          ],
+        },
+      },
+    });
+    expect(pod.metadata.labels).toMatchObject({ team: 'shop', 'app.kubernetes.io/name': 'polymq' });
+    expect(pod.spec).toMatchObject({
+      priorityClassName: 'high',
+      securityContext: { runAsUser: 2000, runAsNonRoot: true },
+      containers: [{ name: 'polymq', args: ['serve'] }, { name: 'sidecar' }],
+    });
+    expect(pod.spec).not.toHaveProperty('securityContext.fsGroup');
+    expect(env).toMatchObject({ POLYMQ_API: 'http://other', A: 'b', STORE_PATH: '/data' });
+    expect(container.env.filter(({ name }) => name === 'POLYMQ_API')).toHaveLength(1);
   });
 
   it('adds a ServiceMonitor and a PodDisruptionBudget that select its own objects', () => {
@@ -287,14 +289,31 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
 
   it.each([
     [{ image: {} }, 'Set image.repository'],
-    [{ mode: 'cluster' }, 'Set cluster.nats.url'],
+    [{ mode: 'cluster', cluster: { nats: { credentialsSecret: 'nats' } } }, 'Set cluster.nats.url'],
+    [{ mode: 'cluster', cluster: { nats: { persistence: { size: '10GB' } } } }, 'is not a size'],
+    [{ expose: { kafka: { type: 'LoadBalancer' } } }, 'Set expose.kafka.host'],
+    [{ expose: { kafka: { type: 'NodePort', host: 'node' } } }, 'Set expose.kafka.nodePorts.kafka'],
+    [{ expose: { stomp: { type: 'NodePort' } } }, 'Set listeners.stomp.enabled'],
+    [{ expose: { amqp: { type: 'NodePort', nodePorts: { amqps: 31_671 } } } }, 'the open ports are: amqp'],
+    [
+      { secure: { enabled: true }, settings: { AUTHENTICATION_ENABLE: false } },
+      'use the chart value secure.enabled',
+    ],
+    [
+      { secure: { enabled: true }, settings: { AUTHENTICATION_USERS: [{ name: 'a' }] } },
+      'would replace the administrator',
+    ],
+    [{ backup: { schedule: '0 3 * * *' } }, 'Set backup.claim'],
     [{ mode: 'standalone' }, 'mode'],
     [{ replicas: 3 }, 'replicas'],
     [{ listeners: { api: { port: 0 } } }, 'port'],
     [{ settings: { API_PORT: 9000 } }, 'use the chart value listeners.api.port'],
     [{ config: { store: { path: '/var/lib/polymq' } } }, 'use the chart value persistence'],
     [{ config: 'grpc: { enable: false }' }, 'use the chart value listeners.grpc.enabled'],
-    [{ settings: { SECURITY_CERT_FILENAME: '/tls.crt' } }, 'use the chart value tls.existingSecret'],
+    [
+      { tls: TLS, settings: { SECURITY_CERT_FILENAME: '/tls.crt' } },
+      'use the chart value tls.existingSecret',
+    ],
     [{ tls: { clientCertificates: 'required' } }, 'Set tls.existingSecret'],
     [{ config: { log: { level: 'warn' } }, existingConfigSecret: 'file' }, 'not both'],
   ])('refuses %j', (values, message) => {

@@ -115,7 +115,10 @@ describe.skipIf(!hasMachines || !hasTools)('the output of polymq secure', { time
     'works in the rendered chart, with its probes and its ServiceMonitor',
     async () => {
       const machines = new TwoMachines();
-      const [steps = '', storeToken = ''] = commandsOf('deploy/README.md', '### On Kubernetes');
+      const [steps = '', storeToken = ''] = commandsOf(
+        'docs/kubernetes.md',
+        '### Use the files of `polymq secure`',
+      );
       const [secure, storeFiles = '', install = ''] = steps.split('\n');
       const asFolder = (kubectl: string): string =>
         Object.entries(pairs(kubectl, /--from-file=(\S+)=(\S+)/g))

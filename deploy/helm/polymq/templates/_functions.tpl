@@ -27,10 +27,14 @@ have a name, such as containers, variables and volumes, are merged by that name.
 {{- end -}}
 {{- end }}
 
-{{/* The YAML text of a map with the user's overrides. Takes (list TEXT OVERRIDES). */}}
+{{/* A pod template with the user's overrides. Takes (list TEXT OVERRIDES). */}}
 {{- define "polymq.withOverrides" -}}
 {{- $base := fromYaml (first .) -}}
 {{- with $base.Error }}{{ fail (print "Cannot render a pod from these values: " .) }}{{ end -}}
+{{- /* A list to which the template has added nothing is null. */ -}}
+{{- range $object := append $base.spec.containers $base.spec -}}
+  {{- range $field, $value := $object }}{{ if kindIs "invalid" $value }}{{ $_ := unset $object $field }}{{ end }}{{ end -}}
+{{- end -}}
 {{- include "polymq.merge" (list $base (deepCopy (last . | default dict))) -}}
 {{- toYaml $base -}}
 {{- end }}

@@ -33,7 +33,8 @@
   {{- with $installed.ca.data }}
     {{- $authority = buildCustomCert (get . "tls.crt") (get . "tls.key") }}
   {{- else }}
-    {{- $authority = genCA "Polymq" $authorityDays }}
+    {{- /* With the same name as the Service, in any case, the broker's certificate would look self-signed. */}}
+    {{- $authority = genCA "Polymq authority" $authorityDays }}
   {{- end }}
   {{- $_ := set $secrets "ca" (dict "tls.crt" (b64enc $authority.Cert) "tls.key" (b64enc $authority.Key)) }}
 
