@@ -57,10 +57,18 @@ function securedSettings(): string {
   );
 }
 
+/** The documented key of a setting, by each of its other keys. */
+function otherKeys(): string {
+  return stringify(
+    Object.fromEntries(SETTINGS.flatMap((one) => one.otherKeys.map((other) => [other, one.key]))),
+  );
+}
+
 /** The text of each file, by its path. */
 export function chartFiles(): ReadonlyMap<string, string> {
   const files = [
     ['nats.conf', 'what `polymq cluster init` writes', natsConfigOfPod()],
+    ['other-keys.yaml', 'the settings that have several keys', otherKeys()],
     ['secured.yaml', 'what `polymq secure` writes', securedSettings()],
     [
       'alerts.yaml',

@@ -1,4 +1,4 @@
-// A cluster with the chart's NATS servers, under traffic. Each test goes on from the one before.
+// A cluster with the chart's NATS servers, under traffic, changed as docs/kubernetes.md says. Each test goes on from the one before.
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { expectBackupAndRestore } from './support/backups.js';
 import { Ledger } from './support/ledger.js';
@@ -19,7 +19,7 @@ describe('a cluster', () => {
   it('comes with its NATS servers from one command, and can lose a host', async () => {
     await release.deploy(VALUES);
     await healthy();
-    expect(await release.test()).toContain('Succeeded');
+    expect(await release.follow('helm test')).toContain('Succeeded');
     const endpoint = await release.endpoint();
     await ledger.send(endpoint);
     ledger.receive(endpoint);
@@ -36,7 +36,8 @@ describe('a cluster', () => {
     await namespace.kubectl(['delete', 'pod', first!.name]);
     await eventually('the replacement', async () => (await ready()).length === 2);
     await ledger.expectProgress();
-    await release.deploy(VALUES);
+    release.values = VALUES;
+    await release.follow('## Upgrade');
     await release.deploy(VALUES);
     const maps = await namespace.kubectl(['get', 'configmaps', '--output=name']);
     expect(maps.match(/polymq-[0-9a-f]{10}/g)).toHaveLength(1);
@@ -60,8 +61,8 @@ describe('a cluster', () => {
     const quota = { apiVersion: 'v1', kind: 'ResourceQuota', metadata: { name: 'full' } };
     await namespace.apply({ ...quota, spec: { hard: { pods: '6' } } });
     onTestFinished(async () => {
- await namespace.kubectl(['delete', 'resourcequota/full']);
-});
+      await namespace.kubectl(['delete', 'resourcequota/full']);
+    });
     await release.change({ podAnnotations: { changed: 'yes' } });
     expect((await release.pods()).filter(({ uid }) => before.includes(uid))).toEqual([]);
     await ledger.expectProgress();
@@ -116,11 +117,7 @@ describe('a cluster', () => {
     await ledger.send(await release.endpoint());
     await ledger.stop();
     await release.change({ secure: { enabled: true } }, { waits: false });
-    await namespace.kubectl([
-      'delete',
-      'pods',
-      '--selector=app.kubernetes.io/name=polymq-nats,app.kubernetes.io/instance=polymq',
-    ]);
+    await release.follow('kubectl delete pods');
     await release.rolledOut();
     ledger.receive(await release.securedEndpoint());
     await ledger.expectArrival();

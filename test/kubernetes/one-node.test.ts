@@ -38,7 +38,7 @@ describe('one node', () => {
       'bootstrap.servers=HOST:9092',
     ])
       expect(notes).toContain(line.replace('HOST', release.host));
-    expect(await release.test()).toContain('Succeeded');
+    expect(await release.follow('helm test')).toContain('Succeeded');
     expect(await release.polymq('queues', 'list')).not.toContain('helm-test');
   });
 

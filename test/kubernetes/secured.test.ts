@@ -2,6 +2,8 @@ import { get } from 'node:https';
 import { describe, expect, it } from 'vitest';
 import { codeOf } from '../manual/blocks.js';
 import type { Endpoint } from '../rig/clients/client.js';
+import { checkKedaExample } from '../support/kubernetes/keda.js';
+import { checkTopologyExample } from '../support/kubernetes/topology-operator.js';
 import { produceInside } from './support/inside.js';
 import { expectEveryProtocol } from './support/ledger.js';
 import { Namespace } from './support/namespace.js';
@@ -10,11 +12,7 @@ import { CHART, eventually, imageValues, nodeAddress, TARGET } from './support/t
 
 const SECRETS = ['admin', 'metrics', 'nats', 'ca', 'tls'].map((part) => `polymq-${part}`);
 
-function statusOf(
-  endpoint: Endpoint,
-  path: string,
-  auth?: string,
-): Promise<number | undefined> {
+function statusOf(endpoint: Endpoint, path: string, auth?: string): Promise<number | undefined> {
   const { host, authority } = endpoint;
   return new Promise((resolve, reject) => {
     const options = {
@@ -36,7 +34,11 @@ describe('a cluster with secure.enabled', () => {
   const secrets = () => Promise.all(SECRETS.map((name) => namespace.secret(name)));
 
   it('has TLS and a login on every protocol, for its metrics and for NATS', async () => {
-    await release.deploy({ ...WITH_NATS, secure: { enabled: true } });
+    await release.deploy({
+      ...WITH_NATS,
+      secure: { enabled: true },
+      listeners: { amqpManagement: { enabled: true } },
+    });
     expect(await release.test()).toContain('Succeeded');
     await eventually('a healthy cluster', () => release.polymq('cluster', 'status', '--check'));
     const endpoint = await release.securedEndpoint();
@@ -50,7 +52,13 @@ describe('a cluster with secure.enabled', () => {
     expect(await namespace.kubectl(['exec', 'service/polymq', '--', 'node', '--eval', greeting])).toMatch(
       /"auth_required":true.*"tls_required":true/,
     );
-    expect(await release.polymq('users', 'add', 'shop', '--write', 'sqs.orders')).toContain('shop');
+    expect(await release.follow('users add shop')).toContain('shop');
+  });
+
+  it("answers the calls of KEDA's scalers and of RabbitMQ's topology operator", async () => {
+    const broker = await release.securedEndpoint();
+    await checkKedaExample({ broker, nodes: await release.podEndpoints(broker), promtool: 'promtool' });
+    await checkTopologyExample(broker);
   });
 
   it('keeps its Secrets and its pods in an upgrade', async () => {
@@ -94,8 +102,7 @@ describe('a cluster with secure.enabled', () => {
 
   it("leaves nothing after an uninstall and the manual's command", async () => {
     await namespace.helm(['uninstall', 'polymq', '--wait']);
-    const [command = ''] = codeOf('docs/kubernetes.md', '## Uninstall');
-    await namespace.kubectl(command.trim().split(' ').slice(1));
+    await release.follow('## Uninstall');
     expect(await namespace.kubectl(['get', 'secrets,persistentvolumeclaims,jobs', '--output=name'])).toBe('');
   });
 });

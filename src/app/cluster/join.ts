@@ -152,7 +152,10 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
 }
 
 /** Rejects with `precondition` if this node must not become a member beside the present ones. It only reads. */
-async function requireFit(records: Records, { config, mustExist, isPatient, clock }: JoinParts): Promise<void> {
+async function requireFit(
+  records: Records,
+  { config, mustExist, isPatient, clock }: JoinParts,
+): Promise<void> {
   if (mustExist !== true && isPatient !== true) await refuseOlderNodes(records, config, clock);
   await refuseOtherInstallation(records, config);
 }

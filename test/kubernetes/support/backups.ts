@@ -3,7 +3,7 @@ import { parse } from 'yaml';
 import { codeOf } from '../../manual/blocks.js';
 import { Ledger } from './ledger.js';
 import { Release } from './release.js';
-import { eventually, WAIT_SECONDS } from './target.js';
+import { eventually } from './target.js';
 
 const [CLAIM = ''] = codeOf('docs/kubernetes.md', 'kind: PersistentVolumeClaim');
 const claim: string = parse(CLAIM).metadata.name;
@@ -12,7 +12,7 @@ const claim: string = parse(CLAIM).metadata.name;
 export async function expectBackupAndRestore(release: Release): Promise<void> {
   const { namespace, values } = release;
   const backlog = new Ledger('backlog');
-  const restored = new Release(namespace, 'polymq-restored');
+  const restored = new Release(namespace, 'polymq-new');
   try {
     await backlog.send(await release.endpoint());
     await backlog.stop();
@@ -39,15 +39,11 @@ export async function expectBackupAndRestore(release: Release): Promise<void> {
     expect(offered.match(/\/backups\/polymq\/.*\.polymq/g)).toHaveLength(1);
     await expect(restored.deploy(values)).rejects.toThrow('The backup has not been imported');
 
-    await namespace.kubectl(['delete', job]);
-    const notes = await restored.deploy(
-      { ...values, restore: { claim, path: release.name } },
-      { waits: false },
-    );
-    expect(notes).toContain(`wait --for=condition=complete --timeout=1h ${job}`);
-    await namespace.kubectl(['wait', '--for=condition=complete', job, `--timeout=${WAIT_SECONDS}s`]);
     expect(await restored.pods()).toEqual([]);
-    await restored.deploy({}, { flags: ['--reuse-values', '--set=restore.claim='] });
+    await namespace.helm(['uninstall', restored.name, '--wait']);
+
+    await release.follow('restore.claim=');
+    await restored.rolledOut();
 
     backlog.receive(await restored.endpoint());
     await backlog.expectArrival();

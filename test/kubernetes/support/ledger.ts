@@ -69,11 +69,11 @@ class Flow {
       try {
         const client = await this.protocol.connect(endpoint, attempt.signal);
         await work(client, () => {
- silence.refresh();
- return !stop.aborted;
-});
+          silence.refresh();
+          return !stop.aborted;
+        });
         await client.close();
-return;
+        return;
       } catch (error) {
         this.lastError = error;
       } finally {

@@ -1,10 +1,13 @@
 import { execFileSync } from 'node:child_process';
-import { afterAll } from 'vitest';
+import { symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, onTestFinished } from 'vitest';
 import { RELEASE } from '../../../scripts/build-release.js';
+import { codeOf } from '../../manual/blocks.js';
 import type { Endpoint } from '../../rig/clients/client.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import type { Namespace } from './namespace.js';
-import { CHART, eventually, imageValues, nodeAddress, PROJECT, TARGET, WAIT_SECONDS } from './target.js';
+import { CHART, eventually, imageValues, nodeAddress, PROJECT, run, TARGET, WAIT_SECONDS } from './target.js';
 
 /** Small enough for two clusters on a node with two cores. */
 export const SMALL = { requests: { cpu: '100m', memory: '256Mi' } };
@@ -32,6 +35,10 @@ export function previousChart(): string {
   return folder.path;
 }
 
+function valuesFile(values: object, image: string): string {
+  return JSON.stringify({ image: imageValues(image), resources: SMALL, ...values });
+}
+
 /** A release of the chart. Its name must contain "polymq", so that its Service has the same name. */
 export class Release {
   readonly namespace: Namespace;
@@ -53,7 +60,7 @@ export class Release {
     values: object,
     { chart = CHART, image = TARGET.image, waits = true, flags = [] as string[] } = {},
   ) {
-    const all = JSON.stringify({ image: imageValues(image), resources: SMALL, ...values });
+    const all = valuesFile(values, image);
     const command = ['upgrade', '--install', this.name, chart, '--values=-', `--timeout=${WAIT_SECONDS}s`];
     const notes = await this.namespace.helm([...command, ...flags], all);
     this.values = values;
@@ -64,6 +71,17 @@ export class Release {
   /** Upgrades with these values in place of those with the same names. */
   change(values: object, options?: Parameters<Release['deploy']>[1]): Promise<string> {
     return this.deploy({ ...this.values, ...values }, options);
+  }
+
+  /** Runs a block of docs/kubernetes.md in the release's namespace, in a folder that has the chart and the release's values.yaml. */
+  async follow(selector: string): Promise<string> {
+    const folder = temporaryFolder();
+    onTestFinished(() => folder.remove());
+    symlinkSync(join(PROJECT, 'deploy'), join(folder.path, 'deploy'));
+    writeFileSync(join(folder.path, 'values.yaml'), valuesFile(this.values, TARGET.image));
+    const [block = ''] = codeOf('docs/kubernetes.md', selector);
+    const commands = block.replaceAll(/^(kubectl|helm) /gm, `$1 --namespace=${this.namespace.name} `);
+    return run('bash', ['-euo', 'pipefail', '-c', `cd "$0"\n${commands}`, folder.path]);
   }
 
   async rolledOut(): Promise<void> {
@@ -143,6 +161,18 @@ export class Release {
       authority: (await this.namespace.secret(`${this.name}-tls`))['ca.crt'],
       login: { user: 'admin', token: password, bearer: `admin~${password}` },
     };
+  }
+
+  /** The admin port of each pod, for its metrics. */
+  async podEndpoints(like: Endpoint): Promise<Endpoint[]> {
+    const endpoints: Endpoint[] = [];
+    for (const { name } of await this.pods()) {
+      await this.namespace.kubectl(['label', 'pod', name, `pod=${name}`]);
+      const spec = { type: 'NodePort', selector: { pod: name }, ports: [{ name: 'api', port: 8080 }] };
+      await this.namespace.apply({ apiVersion: 'v1', kind: 'Service', metadata: { name }, spec });
+      endpoints.push({ ...like, ...(await this.endpointOf([name])) });
+    }
+    return endpoints;
   }
 
   /** The node ports of these Services. */

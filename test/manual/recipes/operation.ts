@@ -53,7 +53,7 @@ export const OPERATION: Recipes = {
         },
         after: `set -a; . /etc/polymq/polymq.env; set +a\n"$(npm prefix --global)"/bin/polymq serve --all`,
       },
-      '## A secured broker': secured(3),
+      '## A secured broker': secured(2),
     },
   },
   'docs/kubernetes.md': {

@@ -40,7 +40,9 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
   );
 
   it('secures the broker as `polymq secure` does, beside the users of `config`', async () => {
-    const config = { authentication: { users: [{ name: 'shop', password: 'long-secret', read: ['orders'] }] } };
+    const config = {
+      authentication: { users: [{ name: 'shop', password: 'long-secret', read: ['orders'] }] },
+    };
     const rendered = render({
       config,
       secure: { enabled: true, hosts: ['192.0.2.1'] },

@@ -232,6 +232,9 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
     expect(await render({ settings: { CONNECTORS_REST_ENABLE: false } }).config()).toMatchObject({
       rest: { enable: false },
     });
+    const config = Object.fromEntries(names.map(({ key, otherKeys }) => [otherKeys[0] ?? key, false]));
+    for (const existingSecrets of [[], ['mine']])
+      expect(openPorts(await render({ config, existingSecrets }).config())).toEqual([8080]);
   });
 
   it("follows a certificate from KubeMQ's variables with its probes and ports", async () => {

@@ -1,4 +1,7 @@
-{{/* The container's environment. A setting that contradicts the chart is refused, because the chart would silently override it. */}}
+{{/*
+The container's environment. A setting that contradicts the chart is refused, because the chart would silently override it.
+A listener is turned on only where neither the configuration file nor another variable decides.
+*/}}
 {{- define "polymq.env" -}}
 {{- $env := dict -}}
 {{- range $name, $value := .Values.settings -}}
@@ -8,9 +11,9 @@
   {{- end -}}
 {{- end -}}
 {{- $config := include "polymq.config" . | fromYaml -}}
-{{- $existingConfig := include "polymq.existingConfig" . | fromYaml -}}
+{{- $inFiles := include "polymq.keysInFile" . | fromYaml -}}
 {{- $existingVariables := include "polymq.existingVariables" . | fromYaml -}}
-{{- $switchesBelowVariables := include "polymq.switches" . | fromYaml -}}
+{{- $hasOtherVariables := or .Values.existingSecrets .Values.existingConfigMaps -}}
 {{- range $name, $setting := include "polymq.managedSettings" . | fromYaml -}}
   {{- $value := ternary (toString $setting.value) "" (hasKey $setting "value") -}}
   {{- $inFile := include "polymq.valueAt" (list $config $setting.key) -}}
@@ -19,12 +22,8 @@
       {{- fail (printf "%s conflicts with a setting that the chart controls. Remove it and use the chart value %s instead." $place $setting.from) -}}
     {{- end -}}
   {{- end -}}
-  {{- /* A listener that the file in a Secret turns off stays off. */ -}}
-  {{- $inExistingFile := include "polymq.valueAt" (list $existingConfig $setting.key) | lower -}}
-  {{- if and (include "polymq.isSwitch" $setting) (has $inExistingFile (list "false" "0" "no" "off")) -}}
-    {{- $value = "false" -}}
-  {{- end -}}
-  {{- if and $value (not (and (eq $value "true") (hasKey $switchesBelowVariables $name))) }}{{ $_ := set $env $name $value }}{{ end -}}
+  {{- $yields := and (eq $value "true") (include "polymq.isSwitch" $setting) (or $hasOtherVariables (hasKey $inFiles $setting.key)) -}}
+  {{- if and $value (not $yields) }}{{ $_ := set $env $name $value }}{{ end -}}
 {{- end -}}
 {{- /* The chart's defaults. A variable would override the configuration file and the Secrets' variables, so they are left out if those set them. */ -}}
 {{- $defaults := dict -}}
@@ -33,8 +32,7 @@
   {{- $_ := set $defaults "NATS_INSTALLATION" (dict "key" "nats.installation" "value" (include "polymq.host" .)) -}}
 {{- end -}}
 {{- range $name, $setting := $defaults -}}
-  {{- $inFiles := print (include "polymq.valueAt" (list $config $setting.key)) (include "polymq.valueAt" (list $existingConfig $setting.key)) -}}
-  {{- if not (or $inFiles (hasKey $env $name) (hasKey $existingVariables $name)) }}{{ $_ := set $env $name (toString $setting.value) }}{{ end -}}
+  {{- if not (or (hasKey $inFiles $setting.key) (hasKey $env $name) (hasKey $existingVariables $name)) }}{{ $_ := set $env $name (toString $setting.value) }}{{ end -}}
 {{- end -}}
 {{- /* An existing cluster's partitions must not depend on whether the chart can read its Secrets. */ -}}
 {{- $plansPartitions := include "polymq.plansPartitions" . -}}
@@ -72,6 +70,16 @@
 {{- end }}
 {{- end }}
 
+{{/* The settings that the configuration file has, in `config` or in a Secret, as a YAML map whose keys are their documented keys. */}}
+{{- define "polymq.keysInFile" -}}
+{{- $keys := dict -}}
+{{- include "polymq.addKeys" (list $keys "" (include "polymq.config" . | default (include "polymq.existingConfig" .) | fromYaml)) -}}
+{{- range $other, $key := .Files.Get "gen/other-keys.yaml" | fromYaml -}}
+  {{- if hasKey $keys $other }}{{ $_ := set $keys $key true }}{{ end -}}
+{{- end -}}
+{{- toYaml $keys -}}
+{{- end }}
+
 {{/* Not empty for a managed setting that opens or closes a listener. */}}
 {{- define "polymq.isSwitch" -}}
 {{- if and (hasPrefix "listeners." .from) (hasSuffix ".enabled" .from) }}true{{ end -}}
@@ -84,8 +92,9 @@ off have `false` in the container's own variables, which come last.
 */}}
 {{- define "polymq.switches" -}}
 {{- if or .Values.existingSecrets .Values.existingConfigMaps -}}
+{{- $inFiles := include "polymq.keysInFile" . | fromYaml -}}
 {{- range $name, $setting := include "polymq.managedSettings" . | fromYaml }}
-{{- if include "polymq.isSwitch" $setting }}
+{{- if and (include "polymq.isSwitch" $setting) (not (hasKey $inFiles $setting.key)) }}
 {{ $name }}: 'true'
 {{- end }}
 {{- end }}

@@ -56,3 +56,15 @@ have a name, such as containers, variables and volumes, are merged by that name.
 {{- end -}}
 {{- if not (kindIs "invalid" $value) }}{{ toString $value }}{{ end -}}
 {{- end }}
+
+{{/* Adds the dotted key of each value in the nested map SOURCE to the map KEYS. Takes (list KEYS PREFIX SOURCE). */}}
+{{- define "polymq.addKeys" -}}
+{{- range $name, $value := last . -}}
+  {{- $key := print (index $ 1) $name -}}
+  {{- if kindIs "map" $value -}}
+    {{- include "polymq.addKeys" (list (first $) (print $key ".") $value) -}}
+  {{- else if not (has (toString $value) (list "" "<nil>")) -}}
+    {{- $_ := set (first $) $key true -}}
+  {{- end -}}
+{{- end -}}
+{{- end }}

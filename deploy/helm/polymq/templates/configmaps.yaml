@@ -3,8 +3,8 @@
 {{- with include "polymq.config" . }}
 {{- $_ := set $maps (include "polymq.configName" $) (dict "polymq.yaml" .) }}
 {{- end }}
-{{- with include "polymq.switches" . | fromYaml }}
-{{- $_ := set $maps (print $name "-listeners") . }}
+{{- if or .Values.existingSecrets .Values.existingConfigMaps }}
+{{- $_ := set $maps (print $name "-listeners") (include "polymq.switches" . | fromYaml) }}
 {{- end }}
 {{- if include "polymq.plansPartitions" . }}
 {{- $_ := set $maps (print $name "-size") (dict "initialNodes" (max 3 .Values.cluster.replicas | toString)) }}
