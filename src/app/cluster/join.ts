@@ -26,7 +26,8 @@ import {
   serverStateIn,
 } from '../../journal/jetstream/index.js';
 import { createHealthMonitor } from './health.js';
-import { bucketName, planClusterStreams } from './streams.js';
+import { keepingPartitions } from './partition-count.js';
+import { bucketName, planClusterStreams, type ClusterStreams } from './streams.js';
 import { JournalGuard } from './inventory/guard.js';
 import { Inventory, upTo } from './inventory/inventory.js';
 import { openRecords, type Records } from './inventory/records.js';
@@ -56,7 +57,7 @@ export interface Cluster {
   close(): Promise<void>;
 }
 
-interface JoinParts {
+export interface JoinParts {
   readonly config: Config;
   readonly id: string;
   readonly about: () => MemberAbout;
@@ -70,7 +71,7 @@ interface JoinParts {
   readonly log: Log;
 }
 
-function connectAsNode({ config, id, isRetry, log }: JoinParts): Promise<NatsConnection> {
+export function connectAsNode({ config, id, isRetry, log }: JoinParts): Promise<NatsConnection> {
   requireNatsFiles(config.nats);
   const connect = isRetry === true ? connectAgain : connectNats;
   return connect({ ...natsAccess(config), inOrder: config.nats.inOrder, name: `polymq ${id}`, log });
@@ -82,6 +83,35 @@ async function announcingFeatures(): Promise<(about: MemberAbout) => MemberAbout
   return (about) => withFeatures(about, services);
 }
 
+/** What a node has found in NATS before it writes anything. */
+interface Examined {
+  /** With the partitions that the cluster has or will get. */
+  readonly config: Config;
+  /** The partitions whose streams were planned. */
+  readonly partitions: number;
+  readonly streams: ClusterStreams;
+  readonly records: Records;
+}
+
+/** Rejects with `precondition` if NATS or the running nodes forbid this node to join. It only reads, so `polymq config` calls it too. */
+export async function examineCluster(
+  nc: NatsConnection,
+  parts: JoinParts,
+  problems: NodeProblems,
+): Promise<Examined> {
+  const { clock, log } = parts;
+  await requirePermissions(nc, parts.config.nats.name);
+  if (parts.mustExist === true) await requireCluster(nc, parts.config);
+  const planned = await unlessClusterExists(nc, parts.config);
+  // An existing cluster is read as it is, whatever NATS_PARTITIONS says.
+  const partitions = parts.mustExist === true ? 0 : planned.nats.partitions;
+  const streams = await planClusterStreams({ nc, config: planned, partitions, problems, clock, log });
+  const config = keepingPartitions(planned, streams.partitionsFound);
+  const records = await openRecords(nc, bucketName(parts.config));
+  await requireFit(records, { ...parts, config });
+  return { config, partitions, streams, records };
+}
+
 /** Joins the configured cluster. Rejects with the reason when NATS cannot be used. */
 export async function joinCluster(parts: JoinParts): Promise<Cluster> {
   const { id, about, clock, log } = parts;
@@ -90,15 +120,7 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
   const nc = await connectAsNode(parts);
   const problems = new NodeProblems();
   try {
-    await requirePermissions(nc, nats.name);
-    if (parts.mustExist === true) await requireCluster(nc, parts.config);
-    const planned = await unlessClusterExists(nc, parts.config);
-    // An existing cluster is read as it is, whatever NATS_PARTITIONS says.
-    const partitions = parts.mustExist === true ? 0 : planned.nats.partitions;
-    const streams = await planClusterStreams({ nc, config: planned, partitions, problems, clock, log });
-    const config = keepingPartitions(planned, streams.partitionsFound);
-    const records = await openRecords(nc, bucketName(parts.config));
-    await requireFit(records, { ...parts, config });
+    const { config, partitions, streams, records } = await examineCluster(nc, parts, problems);
     const isPartitioned = partitions > 1;
     const inventory = new Inventory({ name: nats.name, nodeId: id, isPartitioned, records, streams, clock });
     const guard = new JournalGuard({ inventory, problems, clock, log });
@@ -158,16 +180,6 @@ async function requireFit(
 ): Promise<void> {
   if (mustExist !== true && isPatient !== true) await refuseOlderNodes(records, config, clock);
   await refuseOtherInstallation(records, config);
-}
-
-/**
- * A cluster keeps the partitions that it has, so the files that deploy a new cluster also fit an older one with more. A node with one
- * partition is assembled differently before it joins, so it cannot serve more.
- */
-function keepingPartitions(config: Config, existing: number): Config {
-  const { nats } = config;
-  if (nats.partitions === 1 || nats.partitions >= existing) return config;
-  return { ...config, nats: { ...nats, partitions: existing } };
 }
 
 function connectBus(

@@ -20,12 +20,12 @@ import type { ClusterSource, ClusterStatus } from '../../ops/cluster-status.js';
 import { type InstanceParts, started } from '../instance.js';
 import type { Stage } from '../serving/lifecycle.js';
 import type { Serving } from '../serving/serving.js';
-import type { Config } from '../settings.js';
 import { VERSION } from '../version.js';
 import { prepareToServe } from './inventory/prepare-to-serve.js';
 import { formatClusterId } from './inventory/findings.js';
 import { joinCluster, type Cluster } from './join.js';
 import { createJournalCache } from './journal-cache.js';
+import { requirePartitions } from './partition-count.js';
 import { natsFileExpiries } from './nats-files.js';
 import { nodeBusOf } from './node-bus.js';
 import type { SkippedDeclarations } from './skipped-declarations.js';
@@ -256,13 +256,4 @@ function memberStatusOf(
     ...(typeof forwardedConnections === 'number' && { forwardedConnections }),
     ...(typeof restartNeeded === 'string' && { restartNeeded: restartNeeded.split(',') }),
   };
-}
-
-/** Rejects too low a partition count, with which the other partitions' channels would seem to be gone. */
-export function requirePartitions({ nats }: Config, count: number): void {
-  if (count <= nats.partitions) return;
-  throw new BrokerError(
-    'precondition',
-    `NATS_PARTITIONS: the cluster ${nats.name} has ${count} partitions, and that cannot be lowered to ${nats.partitions}. Set it to ${count} or more`,
-  );
 }

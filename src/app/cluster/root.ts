@@ -45,8 +45,9 @@ import {
   type Departure,
 } from './departure.js';
 import { withInterimProbes } from './interim-probes.js';
-import { Membership, requirePartitions } from './membership.js';
+import { Membership } from './membership.js';
 import { NodeDeclarations } from './node-declarations.js';
+import { requirePartitions } from './partition-count.js';
 import { SelfChecks } from './self-checks.js';
 import { SkippedDeclarations } from './skipped-declarations.js';
 

@@ -1,7 +1,7 @@
 // Checks a configuration by running the code of a start on a scratch broker in memory (ADR-0102).
 import { SystemClock, type Clock } from '../../base/clock.js';
 import { SystemIds } from '../../base/ids.js';
-import { silentLog } from '../../base/log.js';
+import { silentLog, type Log } from '../../base/log.js';
 import type { ApplyDeclarations, DeclarationStep } from '../../connectors/kit/declaration-steps.js';
 import { openBroker, type BrokerOptions, type OpenBroker } from '../../core/broker.js';
 import { describeError } from '../../core/errors.js';
@@ -10,6 +10,8 @@ import type { Definitions } from '../../core/recovery/definitions.js';
 import { createMemoryJournal } from '../../journal/memory/index.js';
 import { coreLimits } from '../core-limits.js';
 import type { InstanceParts } from '../instance.js';
+import { enabledConnectors } from './connectors.js';
+import { plannedListeners } from './listeners.js';
 import { Serving } from './serving.js';
 
 /** A `Supervisor` runs only the workers whose source its node owns. So no route, shovel, push or trigger runs here. */
@@ -23,6 +25,8 @@ export interface RehearsalParts
   readonly definitions: Definitions;
   /** See `Connector.rehearse`. */
   readonly hasSurvivors: boolean;
+  /** Gets what a start would log. A broker gives none, because its real start follows. */
+  readonly startLog?: Log;
 }
 
 /** What a rehearsal has found. */
@@ -60,12 +64,12 @@ export function summarize(problems: readonly string[]): string {
 
 /** Does what a leader does at its start, on a copy of the definitions. It opens no port, contacts no other host and writes no file. */
 export async function rehearse(parts: RehearsalParts, applyDeclarations: ApplyDeclarations): Promise<void> {
-  const { definitions, requireOnAllNodes, limits } = parts;
+  const { definitions, requireOnAllNodes, limits, startLog } = parts;
   const config = { ...parts.config, testApi: { ...parts.config.testApi, enable: false } };
   const timers = new SystemClock();
   // A caller's clock may stand still, and a declaration may wait for a time-out.
   const clock: Clock = { now: () => parts.clock.now(), after: (ms, run) => timers.after(ms, run) };
-  const shared = { clock, ids: new SystemIds(), log: silentLog };
+  const shared = { clock, ids: new SystemIds(), log: startLog ?? silentLog };
   const serving = new Serving({ ...shared, config });
   serving.applyDeclarations = applyDeclarations;
   let broker: OpenBroker | undefined;
@@ -92,9 +96,28 @@ export async function rehearse(parts: RehearsalParts, applyDeclarations: ApplyDe
     });
     serving.serve(broker, WITHOUT_WORKERS);
     await connectors.start();
+    if (startLog !== undefined) await warnAsStart(serving, config, startLog);
   } finally {
     await connectors.stop();
     await broker?.close();
     await serving.securityStage().stop();
   }
+}
+
+/** Logs what a start finds in the stages that a rehearsal leaves out, as if every port were free. */
+async function warnAsStart(serving: Serving, config: InstanceParts['config'], log: Log): Promise<void> {
+  // It has no span to send.
+  const spanExport = serving.spanExportStage();
+  await spanExport.start();
+  await spanExport.stop();
+  const { host } = config;
+  for (const { name, port, connector } of plannedListeners(config, serving.security.tls)) {
+    const address = { name, host, port };
+    serving.bound([address]);
+    enabledConnectors(config)
+      .find((one) => one.name === connector)
+      ?.announce?.(config, address, log);
+  }
+  serving.bound([{ name: 'api', host, port: config.api.port }]);
+  serving.warnOfOpenPorts();
 }

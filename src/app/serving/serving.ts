@@ -161,27 +161,28 @@ export class Serving {
       const parts = { prefixes: CHANNELS, spellings: this.#credentials, log };
       this.#storage = new loaded.StorageQuotaHost(config.quotas.storage, parts);
     }
-    return (this.#security = await openSecurity({
+    const security = await openSecurity({
       config,
       lists: this.#credentials,
       clock,
       log: log.child({ component: 'security' }),
-    }));
+    });
+    this.#security = security;
+    if (security.tls !== undefined) {
+      this.certificates.watchListeners(security.tls);
+      this.#credentials.warnOfUncertifiedHosts(security.tls, log);
+    }
+    return security;
   }
 
   /** Runs first, so that an invalid certificate or policy fails the start before the store is opened. */
   securityStage(): Stage {
-    const { log } = this.#parts;
     return {
       name: 'security',
       start: async () => {
         const security = await this.loadSecurity();
         this.#watchConfig(security);
         security.start();
-        const { tls } = security;
-        if (tls === undefined) return;
-        this.certificates.watchListeners(tls);
-        this.#credentials.warnOfUncertifiedHosts(tls, log);
       },
       stop: async () => {
         // This stage is the last to stop, so no port is open any more.
@@ -425,11 +426,16 @@ export class Serving {
         });
         close = stop;
         this.bound([await server.start()]);
-        this.#credentials.warnOfOpenPorts(this.#parts.log);
+        this.warnOfOpenPorts();
         this.#doors.set('api', (socket) => server.admit(socket));
       },
       stop: () => close(),
     };
+  }
+
+  /** Call it when all listeners are bound. */
+  warnOfOpenPorts(): void {
+    this.#credentials.warnOfOpenPorts(this.#parts.log);
   }
 
   /** Serves a connection that was accepted elsewhere, on the listener of that name. */

@@ -18,12 +18,14 @@ export interface JournalParts {
   readonly onLockLost?: (reason: string) => void;
 }
 
+export const IN_MEMORY_WARNING = 'The store is in memory: all data is lost when this process exits';
+
 /** Loads and opens the configured journal. Rejects if the directory is in use, damaged or too new. */
 export async function openJournal({ config, hasBanner = false, ...parts }: JournalParts): Promise<Journal> {
   switch (config.engine) {
     case 'memory': {
       const { createMemoryJournal } = await import('../../journal/memory/index.js');
-      if (!hasBanner) parts.log.warn('The store is in memory: all data is lost when this process exits');
+      if (!hasBanner) parts.log.warn(IN_MEMORY_WARNING);
       return createMemoryJournal();
     }
     case 'nats':

@@ -69,6 +69,7 @@ function createServer(config: MqttConfig, context: ServerContext): ProtocolServe
     status: () => ({ counters: { ...counters } }),
     restore: () => services.restore(),
     lead: () => services.lead(),
+    warnOfConfiguration: () => services.warnOfConfiguration(),
     takePublishCounts: () => Array.from(recent.takeCounts(), ([id, count]) => ({ kind: TOPIC, id, count })),
     slowMetrics: async () => services.metrics(),
     saveResources: () => ({

@@ -89,6 +89,9 @@ export class Services {
       this.parts.writer.write({ messages: staleKeys.map(deleteState), done: () => undefined });
     await this.#resume(sessions);
     await this.#inbox.start();
+  }
+
+  warnOfConfiguration(): void {
     this.#inbox.checkExchange();
   }
 

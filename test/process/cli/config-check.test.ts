@@ -9,6 +9,7 @@ import { SETTINGS } from '../../../src/app/settings.js';
 import { createInstance, type RunningBroker } from '../../../src/app/start.js';
 import { SystemClock } from '../../../src/base/clock.js';
 import { SystemIds } from '../../../src/base/ids.js';
+import type { Log } from '../../../src/base/log.js';
 import {
   BAD,
   GOOD,
@@ -34,18 +35,22 @@ const SEED = seedOr(1);
 const around = useSurroundings();
 
 async function check(values: Values, ...more: readonly string[]) {
-  const seen = { out: '', error: '' };
+  // `late` is what follows the printed settings. The loader's warnings, which `serve` shares, precede them.
+  const seen = { out: '', error: '', late: '' };
   const code = await runProgram(['config', '--config', around.fileOf(values), ...more], {
     environment: {},
     out: (text) => (seen.out += text),
-    error: (text) => (seen.error += text),
+    error: (text) => {
+      seen.error += text;
+      if (seen.out !== '') seen.late += text;
+    },
     input: () => Readable.from([]),
     clock: new SystemClock(),
   });
   return { code, ...seen };
 }
 
-async function serve(values: Values, store?: string): Promise<RunningBroker> {
+async function serve(values: Values, store?: string, log = watchedLog({})): Promise<RunningBroker> {
   const place =
     store === undefined ? { 'store.engine': 'memory' } : { 'store.path': join(around.folder, store) };
   const config = around.configOf({ ...values, ...place });
@@ -53,17 +58,47 @@ async function serve(values: Values, store?: string): Promise<RunningBroker> {
     config,
     clock: new SystemClock(),
     ids: new SystemIds(),
-    log: watchedLog({}),
+    log,
   }).start();
 }
 
 /** Why the broker does not start, or undefined if it does. */
-function refusalOf(values: Values, store?: string): Promise<string | undefined> {
-  return serve(values, store).then(
+function refusalOf(values: Values, store?: string, log?: Log): Promise<string | undefined> {
+  return serve(values, store, log).then(
     (running) => running.stop(0).then(() => undefined),
     (error: unknown) => (error as Error).message.replace(/^\S+ cannot start: /, ''),
   );
 }
+
+/** Requires that `config` refuses what a start refuses, and otherwise prints that start's warnings and no others. Returns its output. */
+async function expectAgreement(values: Values): Promise<string> {
+  const { code, error, late } = await check({ ...values, 'store.engine': 'memory' });
+  const logged: string[] = [];
+  // Only a running broker has workers.
+  const keep = (message: string): void => {
+    if (!/^(A shovel cannot move|A route waits)/.test(message)) logged.push(message);
+  };
+  const refusal = await refusalOf(values, undefined, watchedLog({ warn: keep, error: keep }));
+  expect(code, refusal ?? error).toBe(refusal === undefined ? 0 : 2);
+  if (refusal !== undefined) return error;
+  const printed = late.split('\n').filter((line) => line !== '');
+  // A port of 0 gets its number when it is bound.
+  const isPair = (line: string, message: string): boolean =>
+    line.replace(/\d+/g, '').startsWith(`polymq: warning: ${message.replace(/\d+/g, '')}`);
+  expect(logged.filter((message) => !printed.some((line) => isPair(line, message)))).toEqual([]);
+  expect(printed.filter((line) => !logged.some((message) => isPair(line, message)))).toEqual([]);
+  return error;
+}
+
+const shovel = { component: 'shovel', vhost: '/', name: 'half', value: { 'src-uri': 'amqp://' } };
+const WARNED: readonly (readonly [text: string, values: Values])[] = [
+  ['half', { 'connectors.amqp.inlineDefinitions': [{ parameters: [shovel] }] }],
+  ["Kafka's internal topics", { 'connectors.kafka.topics': ['__consumer_offsets'] }],
+  ['Some ports ask for a login', { 'connectors.amqp.users': [{ name: 'ann', password: 'long-enough' }] }],
+  ['MQTT refuses all publishes', { 'connectors.mqtt.exchange': 'missing' }],
+  ['No spans are exported', { 'otel.exporterOtlpEndpoint': 'collector' }],
+  ['CONNECTORS_AWS_WEBHOOK_ALLOW', { 'connectors.aws.webhookAllow': '*' }],
+];
 
 function namesOf(key: string): RegExp {
   return new RegExp(`${key}|${SETTINGS.find((one) => one.key === key)?.environment}`);
@@ -106,11 +141,21 @@ describe('polymq config', () => {
   it.each(sampleOf(odd, SCALE >= 1 ? odd.length : sampled(100), SEED))(
     `agrees with serve (seed ${SEED}): $title`,
     async ({ values }) => {
-      const whole = { ...quick(GOOD), ...values };
-      const [{ code, error }, refusal] = [await check(whole), await refusalOf(whole)];
-      expect(code, refusal ?? error).toBe(refusal === undefined ? 0 : 2);
+      await expectAgreement({ ...quick(GOOD), ...values });
     },
   );
+
+  it.each(WARNED)('warns as serve does: %s', async (text, values) => {
+    expect(await expectAgreement(quick({ ...PLAIN, ...values }))).toContain(text);
+  });
+
+  it('warns of a broker that is open to the network, or has no protocol', async () => {
+    const { code, error } = await check({ host: '0.0.0.0', 'grpc.enable': false, 'rest.enable': false });
+    expect([code, error]).toEqual([
+      0,
+      expect.stringMatching(/without authentication[^]*No connector is enabled/),
+    ]);
+  });
 
   it('names every declaration that fails, and still prints the settings', async () => {
     const values = {
@@ -173,7 +218,8 @@ describe('polymq config against a running broker', () => {
     const values = { ...PLAIN, 'connectors.amqp.bindings': [{ source: 'events', destination: 'imported' }] };
     expect((await check(values)).code).toBe(2);
     const asked = await runCli(running, ['config', '--config', around.fileOf(values), '--against-broker']);
-    expect(asked).toMatchObject({ code: 0, error: '' });
+    expect(asked.code).toBe(0);
+    expect(asked.error).toMatch(/^polymq: warning: A stored route is no longer in the configuration.*\n$/);
   });
 
   it('exits with 1 if no broker answers', async () => {

@@ -24,6 +24,7 @@ import {
 import { runCli } from '../../support/broker/cli.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 import { nameOfCluster, removeCluster } from '../../support/cluster/test-cluster.js';
+import { freePort } from '../../support/harness/free-port.js';
 import { watchedLog } from '../../support/harness/internal-errors.js';
 import { sampled, SCALE, seedOr } from '../../support/harness/switches.js';
 
@@ -203,6 +204,37 @@ describe.skipIf(natsMissing !== undefined)('a bad configuration', PATIENTLY, () 
       await expectUntouched(await cluster.ready(good));
     },
   );
+
+  it('is told by polymq config why it could not join', async () => {
+    const cluster = newCluster(3);
+    const first = await cluster.ready(PLAIN);
+    const check = (values: Values): ReturnType<typeof runCli> => {
+      const file = around.fileOf({ ...PLAIN, ...cluster.place, ...values });
+      return vi.waitUntil(async () => {
+        const result = await first.cli('config', '--config', file, '--against-broker');
+        return result.code !== 1 && result;
+      }, PATIENTLY);
+    };
+    const outcome = (code: number, text: string): object => ({
+      code,
+      error: expect.stringContaining(text) as string,
+    });
+    const one = { 'nats.partitions': 1 };
+    const refused = new Node({ ...PLAIN, ...cluster.place, ...one }, {});
+    expect(await check(one)).toMatchObject(outcome(2, (await refused.refusal) ?? 'a refusal'));
+    expect(await check({ 'nats.partitions': 2 })).toMatchObject({ code: 0, error: '' });
+
+    const other = { 'nats.name': 'mistyped' };
+    expect(await check(other)).toMatchObject(outcome(0, 'would begin an empty one'));
+    expect(await check({ ...other, 'nats.requireExisting': true })).toMatchObject(
+      outcome(2, 'NATS_REQUIRE_EXISTING'),
+    );
+    expect(await check({ 'nats.url': `tls://${nats.url}` })).toMatchObject(outcome(2, 'TLS'));
+
+    const unreachable = { 'nats.url': `127.0.0.1:${await freePort()}` };
+    expect(await check(unreachable)).toMatchObject(outcome(0, 'were not checked'));
+    expect(await check({ ...unreachable, ...one })).toMatchObject(outcome(2, 'cannot be lowered to 1'));
+  });
 
   const odd = ODD.filter(({ values }) =>
     isWellFormed({ ...PLAIN, ...values, 'store.engine': 'nats' }),

@@ -1,30 +1,84 @@
 import type { Clock } from '../../../base/clock.js';
-import { describeError } from '../../../core/errors.js';
+import { silentLog, type Log, type LogFields } from '../../../base/log.js';
+import { BrokerError, describeError } from '../../../core/errors.js';
 import { NO_DEFINITIONS, type Definitions } from '../../../core/recovery/definitions.js';
 import { hasInitScripts } from '../../../ops/config/init-scripts.js';
 import { findProblems } from '../../serving/rehearsal.js';
 import type { Config } from '../../settings.js';
+import { IN_MEMORY_WARNING } from '../../store/journal.js';
 import type { ApiClient } from '../client/api-client.js';
 import { withBackup } from '../store/open-backup.js';
-import { CommandFailure, EXIT } from '../terminal/output.js';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
+import { warnBeforeStart } from './start-warnings.js';
+import { Warnings } from './warnings.js';
 
 const ALIVE_MS = 60_000;
 const EMPTY_STORE_HINT =
   'The declarations were checked against an empty store. If they rely on resources that exist already, add --against-broker';
 
-/** Rejects with what would stop `serve`, on an empty store or with the definitions of the broker that `api` reaches. */
-export async function checkConfig(config: Config, clock: Clock, api: ApiClient | undefined): Promise<void> {
-  const definitions = api === undefined ? NO_DEFINITIONS : await readDefinitions(api, clock);
+interface RunningState {
+  readonly definitions: Definitions;
+  readonly partitions: number;
+}
+
+/** Prints what `serve` would warn of, and rejects with what would stop it: on an empty store, or beside the broker that `api` reaches. */
+export async function checkConfig(
+  config: Config,
+  terminal: Terminal,
+  api: ApiClient | undefined,
+): Promise<void> {
+  const { clock } = terminal;
+  const log = warningLog(new Warnings(terminal));
+  warnBeforeStart(config, log);
+  if (config.store.engine === 'memory' && !config.log.banner) log.warn(IN_MEMORY_WARNING);
+  const running = api && (await readState(api, clock));
+  const definitions = running?.definitions ?? NO_DEFINITIONS;
+  const isNode = config.store.engine === 'nats';
   // No timer or thread of a broker keeps the process alive, and a declaration may wait for one.
   const alive = setInterval(() => undefined, ALIVE_MS);
-  const { problems } = await checkFiles(config)
-    .then(() => findProblems({ config, clock, definitions, hasSurvivors: config.store.engine === 'nats' }))
-    .catch((error: unknown) => {
-      throw new CommandFailure(EXIT.usage, [describeError(error)]);
-    })
-    .finally(() => clearInterval(alive));
-  if (problems.length > 0)
-    throw new CommandFailure(EXIT.usage, [...problems, ...(api === undefined ? [EMPTY_STORE_HINT] : [])]);
+  try {
+    const { problems } = await checkFiles(config)
+      .then(() => findProblems({ config, clock, definitions, hasSurvivors: isNode, startLog: log }))
+      .catch((error: unknown) => {
+        throw new CommandFailure(EXIT.usage, [describeError(error)]);
+      });
+    const refusals = running !== undefined && isNode ? await refusalsToJoin(config, running, clock, log) : [];
+    const hints = running === undefined ? [EMPTY_STORE_HINT] : [];
+    if (refusals.length + problems.length > 0)
+      throw new CommandFailure(EXIT.usage, [...refusals, ...problems, ...hints]);
+  } finally {
+    clearInterval(alive);
+  }
+}
+
+/** Prints warnings and errors, each with its fields, and discards the rest. */
+function warningLog(warnings: Warnings): Log {
+  const print = (message: string, fields?: LogFields): void =>
+    warnings.print([
+      fields === undefined ? message : `${message} ${JSON.stringify(fields, describingErrors)}`,
+    ]);
+  const log: Log = { ...silentLog, warn: print, error: print, child: () => log };
+  return log;
+}
+
+function describingErrors(_key: string, value: unknown): unknown {
+  return value instanceof Error ? value.message : value;
+}
+
+async function refusalsToJoin(
+  config: Config,
+  { partitions }: RunningState,
+  clock: Clock,
+  log: Log,
+): Promise<readonly string[]> {
+  const { checkJoin } = await import('../../cluster/join-check.js');
+  try {
+    await checkJoin({ config, partitions, clock, log });
+    return [];
+  } catch (error) {
+    if (BrokerError.from(error).kind === 'precondition') return [describeError(error)];
+    throw new CommandFailure(EXIT.failed, [`Cannot check the settings for NATS: ${describeError(error)}`]);
+  }
 }
 
 /** Reads the files of the stages that a rehearsal leaves out, because they connect to NATS or run programs. */
@@ -34,15 +88,17 @@ async function checkFiles({ store, nats, initScripts }: Config): Promise<void> {
 }
 
 /** Uses a backup's snapshot, which earlier releases offer too, and reads no message body. */
-async function readDefinitions(api: ApiClient, clock: Clock): Promise<Definitions> {
+async function readState(api: ApiClient, clock: Clock): Promise<RunningState> {
   const { definitionsInSnapshot } = await import('../../backup/snapshot-definitions.js');
   const { SnapshotReader } = await import('../../backup/snapshot-reader.js');
-  const state = await withBackup(api, ({ partitions: [controller] }, fetchFrom) => {
+  const { state, partitions } = await withBackup(api, async ({ partitions: all }, fetchFrom) => {
+    const [controller] = all;
     if (controller === undefined) throw api.strange();
-    return new SnapshotReader(fetchFrom(controller)).readState(controller.stateBytes);
+    const reader = new SnapshotReader(fetchFrom(controller));
+    return { state: await reader.readState(controller.stateBytes), partitions: all.length };
   });
   try {
-    return definitionsInSnapshot(state, clock);
+    return { definitions: definitionsInSnapshot(state, clock), partitions };
   } catch (error) {
     throw new CommandFailure(EXIT.failed, [`Cannot read the broker's definitions: ${describeError(error)}`]);
   }

@@ -11,7 +11,7 @@ export function configCommand(program: Command, terminal: Terminal): void {
     .description('check the configuration as `serve` does, and print it with secrets hidden')
     .option(
       '--against-broker',
-      "check the declarations against a running broker's resources, not an empty store (implied by --api)",
+      "check against a running broker's resources and its NATS, not an empty store (implied by --api)",
     );
   addSettings(addApi(command, terminal)).action(async () => {
     const asksBroker =
@@ -20,6 +20,6 @@ export function configCommand(program: Command, terminal: Terminal): void {
     for (const { message } of warningsOf(loaded, terminal)) terminal.error(`polymq: warning: ${message}\n`);
     terminal.out(showConfig(SETTINGS, loaded.config, loaded.origins));
     const { checkConfig } = await import('./config-check.js');
-    await checkConfig(loaded.config, terminal.clock, asksBroker ? new ApiClient(command) : undefined);
+    await checkConfig(loaded.config, terminal, asksBroker ? new ApiClient(command) : undefined);
   });
 }

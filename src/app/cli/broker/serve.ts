@@ -2,12 +2,9 @@ import type { Command } from 'commander';
 import { SystemClock } from '../../../base/clock.js';
 import { SystemIds } from '../../../base/ids.js';
 import { createLog, standardOutput } from '../../../ops/logging.js';
-import { warnIfExposed } from '../../../ops/security/exposure.js';
 import { crashOnBugs } from '../../process/crash-on-bugs.js';
 import { collectNearLimit } from '../../process/memory-guard.js';
 import { ConfigWatch } from '../../reload/config-watch.js';
-import { enabledConnectors, DESCRIPTORS } from '../../serving/connectors.js';
-import { SETTINGS } from '../../settings.js';
 import type { Instance, RunningBroker } from '../../start.js';
 import { VERSION } from '../../version.js';
 import { releaseMemoryAfterBursts } from '../../process/memory-release.js';
@@ -22,16 +19,10 @@ import {
 } from '../options.js';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
 import { stopOnSignal } from '../terminal/stop-signals.js';
+import { warnBeforeStart } from './start-warnings.js';
 
 const ALIVE_MS = 60_000;
 const COMMON_SETTINGS = ['host', 'api.port', 'store.path', 'log.level'];
-
-const SWITCH_VARIABLES = SETTINGS.filter(({ key }) =>
-  DESCRIPTORS.some(({ switches }) => switches.includes(key)),
-).map(({ environment }) => environment);
-const NO_CONNECTOR =
-  'No connector is enabled, so only the admin API and the console are served. Start with --all to enable every protocol, ' +
-  `or set one of these to true: ${SWITCH_VARIABLES.join(', ')}`;
 
 export function serveCommand(program: Command, terminal: Terminal): void {
   const command = program.command('serve').description('run the broker until SIGTERM or SIGINT');
@@ -76,13 +67,12 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
   const log = createLog(config.log, output);
   crashOnBugs(log);
   for (const { message, fields } of warningsOf(loaded, terminal)) log.warn(message, fields);
-  warnIfExposed(config, log);
+  warnBeforeStart(config, log);
 
   // Loaded here, so that the other commands do not wait for the whole broker.
   const { createInstance } = await import('../../start.js');
   const { runUntilStopped, StartFailed, StoreLost } = await import('../../process/run.js');
   const banner = config.log.banner ? (await import('../../dev/banner.js')).banner : undefined;
-  if (enabledConnectors(config).length === 0) log.warn(NO_CONNECTOR);
   const clock = new SystemClock();
   const passedCheck = {};
   const make = (isPatient: boolean): Instance =>

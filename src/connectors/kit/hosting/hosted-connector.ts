@@ -142,6 +142,7 @@ export class HostedConnector implements Connector {
     const { server } = await this.#load();
     if (!hasSurvivors) await server.takeOver?.();
     await this.declare();
+    server.warnOfConfiguration?.();
   }
 
   /** Loads the code and starts the server, with its background work on the leader. */
@@ -154,7 +155,11 @@ export class HostedConnector implements Connector {
       if (this.#savedOnLoad !== undefined) this.#savedOnLoad.own ??= loaded.server.saveResources?.();
     });
     this.#requireRunning();
-    if (this.#isLeader) await this.#leading.run(async () => loaded.server.lead?.());
+    if (this.#isLeader)
+      await this.#leading.run(async () => {
+        await loaded.server.lead?.();
+        loaded.server.warnOfConfiguration?.();
+      });
     return loaded;
   }
 

@@ -66,6 +66,8 @@ export interface ProtocolServer<Shared = unknown> extends Pick<
   declarations(): readonly DeclarationStep[] | Promise<readonly DeclarationStep[]>;
   /** Begins the work that one node does for the whole cluster. */
   lead?(): Promise<void>;
+  /** Logs what is odd about the configuration. It follows `lead`, and the declarations in a check of the configuration. */
+  warnOfConfiguration?(): void;
   /** For a connector that `runsOn` `shared`. While it is false, new connections are forwarded to the controller's leader. */
   servesHere?(): boolean;
   /** Ends long polls and streams, and lets background work finish. `closed` resolves when the connections have closed, or after `graceMs`. */
