@@ -17,7 +17,8 @@ const sample: Case[] = [];
 for (const [protocol, { cases }] of Object.entries(COVERAGE)) {
   for (const one of cases)
     titles.set(one, `${protocol} ${one.operations.join(', ')}${one.how ? ` (${one.how})` : ''}`);
-  sample.push(...cases.filter(({ isSlow }, i) => isWhole || (i % 2 === 0 && !isSlow)));
+  const lasting = cases.filter(({ needsDeadline }) => !needsDeadline);
+  sample.push(...lasting.filter(({ isSlow }, i) => isWhole || (i % 2 === 0 && !isSlow)));
 }
 
 const rounds = [
@@ -30,7 +31,7 @@ const rounds = [
   {
     name: 'a pause that outlasts its lease',
     fault: outlastLeases,
-    cases: [...titles.keys()].filter(({ beatsDeadline }) => beatsDeadline),
+    cases: [...titles.keys()].filter(({ beatsDeadline, needsDeadline }) => beatsDeadline ?? needsDeadline),
     leaseMs: ENDING_LEASE_MS,
   },
 ];

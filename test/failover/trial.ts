@@ -32,6 +32,8 @@ interface Traits {
   readonly isSlow?: boolean;
   /** It settles or renews a lease with a deadline, so it also runs with a lease that ends while it waits. */
   readonly beatsDeadline?: true;
+  /** It runs only with a lease that ends while it waits. */
+  readonly needsDeadline?: true;
   /** How long one receive waits. */
   readonly pollMs?: number;
   readonly queue?: QueueOptions & { readonly settings?: object };
@@ -90,6 +92,11 @@ export class Trial<C extends Client = Client> {
   consumer(): Promise<ConsumerOf<C>> {
     this.#consumer ??= this.client.consume(this.name, { prefetch: 0, ...this.#case.consuming });
     return this.#consumer as Promise<ConsumerOf<C>>;
+  }
+
+  /** The next receive opens a new consumer. */
+  forgetConsumer(): void {
+    this.#consumer = undefined;
   }
 
   /** A new message that must arrive exactly once. A trial whose send fails has failed anyway, so it counts as confirmed at once. */

@@ -8,7 +8,17 @@ import {
   toDelivery,
   type ServiceBusClient,
 } from '../../rig/clients/service-bus.js';
-import { casesOf, holding, LEASE_MS, listening, receiving, sending, settling, type Trial } from '../trial.js';
+import {
+  casesOf,
+  holding,
+  LEASE_MS,
+  listening,
+  receiving,
+  sending,
+  settling,
+  type Call,
+  type Trial,
+} from '../trial.js';
 
 type BusTrial = Trial<ServiceBusClient>;
 
@@ -30,6 +40,16 @@ async function defer(trial: BusTrial) {
   await receiver.deferMessage(message);
   return async () => toDelivery((await receiver.receiveDeferredMessages(message.sequenceNumber!))[0]!);
 }
+
+/** For a call after which the session's lock has expired. The check of the messages accepts the session again. */
+const endingSession = (prepare: (trial: BusTrial) => Promise<Call>) => async (trial: BusTrial) => {
+  const call = await prepare(trial);
+  return async () => {
+    await call();
+    await (await receiverOf(trial)).close();
+    trial.forgetConsumer();
+  };
+};
 
 export const SERVICE_BUS_CASES = [
   on('sender', sending(1)),
@@ -115,6 +135,9 @@ export const SERVICE_BUS_CASES = [
     'renew-session-lock',
     holding(async (trial) => (await receiverOf(trial)).renewSessionLock()),
     { beatsDeadline: true },
+  ),
+  ...(['ack', 'release', 'reject'] as const).map((how) =>
+    inSession('receiver', endingSession(settling(how)), { how: `${how} in time`, needsDeadline: true }),
   ),
   inSession(
     'set-session-state',

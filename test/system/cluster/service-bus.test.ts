@@ -1,10 +1,12 @@
 // Clients of one entity on different nodes. The nodes share a clock that the test moves.
 import { setImmediate } from 'node:timers/promises';
 import { ServiceBusAdministrationClient, ServiceBusClient } from '@azure/service-bus';
-import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { startPolymq, type RunningBroker } from '../../../src/app/index.js';
 import { SystemClock } from '../../../src/base/clock.js';
+import { deferred } from '../../../src/base/deferred.js';
 import { MovableClock } from '../../../src/base/movable-clock.js';
+import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
 import { of } from '../../../src/transport/amqp10/types/value.js';
 import { WirePeer } from '../../interop/service-bus/wire-peer.js';
 import { emulatorConnectionString } from '../../support/clients/service-bus.js';
@@ -110,6 +112,28 @@ describe.skipIf(natsMissing !== undefined)('Service Bus in a cluster', () => {
       expect(await ask(node, 'update-disposition', completed)).toBe('com.microsoft:message-lock-lost');
     }
     expect(await adminOn(0).getQueueRuntimeProperties('locks')).toMatchObject({ totalMessageCount: 0 });
+  });
+
+  // The SDK would wait a minute for the answer to a settlement whose link has ended.
+  it("answers a settlement that waits for a leader before it ends an expired session's link", async () => {
+    await adminOn(0).createQueue('late', { requiresSession: true, lockDuration: 'PT1M' });
+    await clientOn(0).createSender('late').sendMessages({ body: 1, sessionId: 's' });
+    const receiver = await clientOn(0).acceptSession('late', 's', { maxAutoLockRenewalDurationInMs: 0 });
+    const [message] = await receiver.receiveMessages(1);
+    const [arrived, leader] = [deferred<undefined>(), deferred<undefined>()];
+    const settle = vi.spyOn(ClusterBroker.prototype, 'settle');
+    onTestFinished(() => settle.mockRestore());
+    settle.mockImplementationOnce(async function (this: ClusterBroker, request) {
+      arrived.resolve(undefined);
+      await leader.promise;
+      return this.settle(request);
+    });
+    const completed = receiver.completeMessage(message!).catch((error: unknown) => error);
+    await arrived.promise;
+    await advance(2 * MINUTE_MS);
+    await expect(receiver.renewSessionLock()).rejects.toMatchObject({ code: 'SessionLockLost' });
+    leader.resolve(undefined);
+    expect(await completed).toMatchObject({ code: 'SessionLockLost' });
   });
 
   it('gives a session to one receiver at a time, with its state and its deferred messages', async () => {

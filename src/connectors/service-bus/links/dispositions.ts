@@ -79,6 +79,10 @@ export class Dispositions {
     this.#endpoint = endpoint;
   }
 
+  get isIdle(): boolean {
+    return this.#work.size === 0;
+  }
+
   /** Resolves when the settlements that have arrived are done. */
   async idle(): Promise<void> {
     await Promise.all(this.#work);

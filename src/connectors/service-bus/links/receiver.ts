@@ -60,6 +60,7 @@ export class Receiver {
     this.#deletes = link.request.senderSettleMode === 'settled';
     this.#tokens = new LockTokens(endpoint);
     this.#dispositions = new Dispositions(peer, endpoint, (delivery) => this.#rolledBack(delivery));
+    if (session !== undefined) session.dispositions = this.#dispositions;
   }
 
   get holdsMessages(): boolean {

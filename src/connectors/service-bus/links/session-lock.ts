@@ -4,6 +4,7 @@ import type { OutgoingLink } from '../../../transport/amqp10/dialect.js';
 import { sessionIdOf } from '../../kit/session-groups.js';
 import type { Peer } from '../session/peer.js';
 import { isKind } from '../session/refusals.js';
+import type { Dispositions } from './dispositions.js';
 import type { Endpoint } from './endpoint.js';
 import { sessionLockLost } from './settlement.js';
 
@@ -20,6 +21,8 @@ export class SessionLock {
   readonly sessionId: string;
   /** Present once the link has ended. */
   released: Promise<void> | undefined;
+  /** The settlements on the link. Set by its receiver. */
+  dispositions: Pick<Dispositions, 'isIdle' | 'idle'> | undefined;
   readonly #peer: Peer;
   readonly #endpoint: Endpoint;
   readonly #rewinds: Timer | undefined;
@@ -66,7 +69,7 @@ export class SessionLock {
   lose(): Error {
     this.#isLost = true;
     const error = sessionLockLost();
-    this.link.detach(this.#peer.refusalOf(error));
+    this.#detach(error);
     return error;
   }
 
@@ -88,6 +91,13 @@ export class SessionLock {
       )
       .finally(() => sessions.get(this.lock.group) === this && sessions.delete(this.lock.group));
     this.#peer.track(this.released);
+  }
+
+  /** Settlements are answered first. They may be waiting for a leader, and the JavaScript SDK would wait a minute on the ended link. */
+  #detach(error: Error): void {
+    if (this.link.isEnded) return;
+    if (this.dispositions?.isIdle === false) void this.dispositions.idle().then(() => this.#detach(error));
+    else this.link.detach(this.#peer.refusalOf(error));
   }
 
   #watch(): void {
