@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
 import { deferred } from '../../../src/base/deferred.js';
+import { SHARED_LOGS } from '../../../src/connectors/kafka/share/services.js';
 import { channelOf } from '../../../src/connectors/kafka/topics/names.js';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
 import { Routes } from '../../../src/cluster/facade/route.js';
@@ -84,6 +85,16 @@ describe.skipIf(natsMissing !== undefined)('a member of a share group in a clust
         .poll(told(await connect(node, 'worker')), PATIENTLY)
         .toEqual(PARTITIONS.map(() => portOf(first)));
     }
+
+    // The first question to the session's node is lost, as when a NATS server fails.
+    const asking = vi
+      .spyOn(SHARED_LOGS, 'askAll')
+      .mockResolvedValueOnce({ answers: new Map(), unreachable: 1 });
+    const logs = PARTITIONS.map((index) => channelOf('jobs', index));
+    asking.mockResolvedValueOnce({ answers: new Map([[first.placement!.node!, logs]]), unreachable: 0 });
+    onTestFinished(() => asking.mockRestore());
+    expect(await told(await connect(second, 'worker'))()).toEqual(PARTITIONS.map(() => portOf(first)));
+
     await wire.close();
     await expect.poll(told(await connect(second, 'worker')), PATIENTLY).toEqual(leaders);
   });

@@ -2,7 +2,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { json } from '../../../core/ports/service-codecs.js';
 import { declareService, type Call } from '../../../core/ports/services.js';
 
-/** A silent node holds up every metadata request for this long, until it has left the cluster. */
+/** How long one question waits. `SessionFinder` repeats it. */
 const SHARED_LOGS_WAIT_MS = 500;
 
 /** The client's address and the id in its requests. */

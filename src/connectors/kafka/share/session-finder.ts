@@ -1,9 +1,31 @@
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { ClusterNodes } from '../../kit/cluster-nodes.js';
+import type { ClusterNodes, PartitionedNode } from '../../kit/cluster-nodes.js';
+import { pause } from '../../kit/delivery/pause.js';
 import type { Connection } from '../session/connection.js';
 import { SHARED_LOGS, type ClientName } from './services.js';
 import type { ShareSessions } from './sessions.js';
 import type { ServingNodes } from '../network/brokers.js';
+
+/**
+ * A node that has not answered is asked again, because questions are lost while a node moves to another NATS server. Until it has left the
+ * cluster, a silent node holds up each metadata request for these attempts.
+ */
+const ATTEMPTS_MAX = 3;
+const ATTEMPT_PAUSE_MS = 250;
+
+async function askOthers(
+  peers: PartitionedNode,
+  client: ClientName,
+): Promise<ReadonlyMap<string, readonly ChannelName[]>> {
+  const found = new Map<string, readonly ChannelName[]>();
+  for (let attempt = 1; ; attempt++) {
+    const nodes = peers.members().filter((node) => !found.has(node));
+    const { answers, unreachable } = await SHARED_LOGS.askAll(peers, client, { nodes });
+    for (const [node, logs] of answers) found.set(node, logs);
+    if (unreachable === 0 || attempt === ATTEMPTS_MAX) return found;
+    await pause(peers.clock, ATTEMPT_PAUSE_MS);
+  }
+}
 
 /** A metadata request does not name its member, and may come on another connection. So this is all that links it to a session. */
 function clientNameOf({ socket, clientId }: Connection): ClientName {
@@ -40,7 +62,7 @@ export class SessionFinder {
     const peers = this.#peers;
     if (peers === undefined) return new Map();
     const client = clientNameOf(connection);
-    const { answers } = await SHARED_LOGS.askAll(peers, client);
+    const answers = await askOthers(peers, client);
     const found = new Map<ChannelName, string[]>();
     for (const [node, logs] of [...answers, [peers.self, this.#sessions.logsOf(client)] as const])
       for (const log of logs) found.set(log, [...(found.get(log) ?? []), node]);
