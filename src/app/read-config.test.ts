@@ -205,11 +205,13 @@ describe('suggestions on the command line', () => {
   }
 
   it('warn about a misspelt variable without failing', async () => {
-    expect(await run(['config'], { STOER_PATH: 'x', POLYMQ_HOST: '127.0.0.1', GRPC_ENABLE: 'true' })).toEqual({
-      code: 0,
-      error:
-        'polymq: warning: The environment variable STOER_PATH is not a setting and is ignored. Did you mean STORE_PATH?\n',
-    });
+    expect(await run(['config'], { STOER_PATH: 'x', POLYMQ_HOST: '127.0.0.1', GRPC_ENABLE: 'true' })).toEqual(
+      {
+        code: 0,
+        error:
+          'polymq: warning: The environment variable STOER_PATH is not a setting and is ignored. Did you mean STORE_PATH?\n',
+      },
+    );
   });
 
   it.each(['serve', 'config'])('are given by %s for flags and their values', async (command) => {
