@@ -41,6 +41,8 @@ export interface DeadLetter {
 export class ShareLedger {
   /** The records that reached the delivery limit, once `checkEnd` has run. */
   exhausted = 0;
+  /** The acknowledgements that are waiting for their answers. */
+  open = 0;
   readonly #world: ShareWorld;
   readonly #histories = new Map<string, History>();
 
@@ -77,7 +79,9 @@ export class ShareLedger {
     const sentAt = time.now;
     const before = { ...delivery };
     if (outcome !== 'renew') delivery.settledAt = sentAt;
+    this.open++;
     return (answer) => {
+      this.open--;
       if (answer === 'not-held') {
         if (this.#heldUntil(before) > time.now)
           this.#world.violate('lock', `${member} could not ${outcome} ${record}, which it holds`);
@@ -92,7 +96,7 @@ export class ShareLedger {
     };
   }
 
-  /** Call it when the group has finished every record. Without a dead-letter topic, `deadLetters` is undefined. */
+  /** Call it when the group has finished every record, and none is `open`. Without a dead-letter topic, `deadLetters` is undefined. */
   checkEnd(deadLetters: readonly DeadLetter[] | undefined): void {
     const world = this.#world;
     for (const [record, { deliveries, sent, isConfirmed }] of this.#histories) {

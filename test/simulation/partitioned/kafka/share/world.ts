@@ -176,7 +176,10 @@ export class ShareWorld extends PartitionedWorld {
       this.journals.some((_, i) => !this.members.some(({ node }) => node.own.get(i)?.leadership.held)) ||
       this.members.some(({ node }) => node.own.all().some(({ broker }) => broker.outboxMessages > 0));
     while (isMoving()) await this.calls.pause(POLL_MS);
-    this.shares.checkEnd(this.hasDeadLetters ? await this.#insist(readDeadLetters) : undefined);
+    const deadLetters = this.hasDeadLetters ? await this.#insist(readDeadLetters) : undefined;
+    // The lag can be gone before the member that has accepted the last record gets its answer.
+    while (this.shares.open > 0) await this.calls.pause(POLL_MS);
+    this.shares.checkEnd(deadLetters);
   }
 
   async #complete(what: string, work: Promise<void>): Promise<void> {
