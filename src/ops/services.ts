@@ -30,6 +30,11 @@ export interface BackupStep {
   readonly args: readonly unknown[];
 }
 
+export interface NodeUsage {
+  readonly connections: number;
+  readonly memoryBytes: number;
+}
+
 type ConnectionCall =
   | Call<{ readonly list: ConnectionQuery }, ConnectionPage>
   | Call<{ readonly close: string; readonly reason: string }, boolean>;
@@ -93,6 +98,14 @@ export const TRACE = declareService<Call<TraceQuestion, TraceAnswer>>({
 export const TRACE_SEARCH = declareService<Call<SearchQuestion, SearchAnswer>>({
   name: 'ops.trace-search',
   since: '0.7.0',
+  ...fromMemory(),
+});
+
+/** Reports a node's open connections and its resident memory. */
+export const USAGE = declareService<Call<Record<string, never>, NodeUsage | undefined>>({
+  name: 'ops.usage',
+  since: '0.8.0',
+  isOptional: true,
   ...fromMemory(),
 });
 

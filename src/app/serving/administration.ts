@@ -1,4 +1,5 @@
 import type { ResourceAdmin } from '../../ops/api/resources/resource-routes.js';
+import { ClusterUsage } from '../../ops/cluster-usage.js';
 import { Connections } from '../../ops/connections.js';
 import { ClusterHistory } from '../../ops/history/cluster-history.js';
 import { History, type HistoryParts } from '../../ops/history/history.js';
@@ -19,6 +20,7 @@ type Parts = HistoryParts &
 export interface Administration {
   readonly resourceAdmin: ResourceAdmin;
   readonly connections: Connections;
+  readonly clusterUsage: ClusterUsage;
   readonly watches: Watches;
   readonly stop: () => void;
 }
@@ -36,6 +38,7 @@ export function startAdministration(parts: Parts): Administration {
   return {
     resourceAdmin: { service, history },
     connections: new Connections(parts, bus),
+    clusterUsage: new ClusterUsage(parts, bus),
     watches,
     stop() {
       watches.stop();

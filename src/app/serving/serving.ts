@@ -98,8 +98,9 @@ export class Serving {
       this.addresses,
     );
     this.certificates = new CertificateExpiry(parts.clock, parts.log.child({ component: 'security' }));
-    this.strict = new StrictMode(parts.config.strict.enable, parts.log, parts.config.strict.points);
     const isTesting = parts.config.testApi.enable;
+    const { enable: isStrict, points } = parts.config.strict;
+    this.strict = new StrictMode(isStrict, parts.log, points, isTesting);
     this.clock = isTesting ? new MovableClock(parts.clock) : parts.clock;
     this.events = new MessageEvents((error) =>
       parts.log.error('An observer of message events failed', { error }),

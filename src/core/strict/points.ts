@@ -12,6 +12,8 @@ export interface StrictPoint {
   readonly level?: 'optional' | 'warning';
   /** Correct clients meet it too, and carry on by themselves. When it is enforced, only the log names it, and no test is warned. */
   readonly isRoutine?: boolean;
+  /** It is a feature of Polymq's that the user has asked for. That matters only where Polymq stands in for the real service. */
+  readonly isExtension?: boolean;
   /** What strict mode requires. */
   readonly rule: string;
   /** What happens without strict mode. */

@@ -29,12 +29,14 @@ export class StrictMode {
   readonly isOn: boolean;
   readonly enforces: PointSelection;
   readonly #log: Pick<Log, 'warn'>;
+  readonly #isStandIn: boolean;
   readonly #hits = new Map<string, Map<string, StrictHit>>();
   readonly #announced = new Set<string>();
   readonly #silentEffects: string[] = [];
 
-  /** `points` is `STRICT_POINTS`. */
-  constructor(isOn: boolean, log: Pick<Log, 'warn'>, points = '') {
+  /** `points` is `STRICT_POINTS`. A broker that `isStandIn` serves the tests of an application which runs on the real service. */
+  constructor(isOn: boolean, log: Pick<Log, 'warn'>, points = '', isStandIn = true) {
+    this.#isStandIn = isStandIn;
     this.enforces = selectPoints(isOn, points);
     this.isOn = isOn;
     this.#log = log;
@@ -114,7 +116,8 @@ export class StrictMode {
     const earlier = byResource.get(key) ?? { point, rule, resource: key, problem: cut(problem), count: 0 };
     byResource.set(key, { ...earlier, count: earlier.count + 1 });
     const warning = `${cut(problem)} ${this.#adviceFor(row)} (${point}).`;
-    if (earlier.count === 0) this.#log.warn(warning, { strictPoint: point });
+    const isWanted = row.isExtension === true && !this.#isStandIn;
+    if (earlier.count === 0 && !isWanted) this.#log.warn(warning, { strictPoint: point });
     return warning;
   }
 

@@ -21,6 +21,7 @@ import { captureRoutes } from './messages/captures.js';
 import { channelRoutes } from './channels/channels.js';
 import { ApiClients, type ApiAccess } from './requests/clients.js';
 import { connectionRoutes } from './broker/connections.js';
+import type { ClusterUsage } from '../cluster-usage.js';
 import type { Connections } from '../connections.js';
 import { HTTP_STATUS } from './requests/errors.js';
 import { EventStreams } from './channels/event-streams.js';
@@ -85,6 +86,7 @@ export interface AdminOptions extends ApiAccess {
   readonly resourceAdmin?: ResourceAdmin | undefined;
   /** Absent: there are no connection routes. */
   readonly connections?: Connections | undefined;
+  readonly clusterUsage?: ClusterUsage | undefined;
   /** Absent: refused sends leave no events. */
   readonly events?: MessageEvents | undefined;
   /** Absent: there are no trace routes. */
@@ -182,6 +184,7 @@ function addStatus(app: Routes, clients: ApiClients, options: AdminOptions): voi
   });
   app.get('/api/v1/overview', async (request) => ({
     ...(await overviewOf(options.overview, clients.brokerOf(request))),
+    cluster: await options.clusterUsage?.read(),
     // In production, Polymq is the real service, and the console need not warn.
     ...(options.testApi && { strictPoints: new Set(options.strict?.hits.map(({ point }) => point)).size }),
   }));

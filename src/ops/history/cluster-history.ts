@@ -1,3 +1,4 @@
+import { isAdministrator } from '../../connectors/kit/access/administrator.js';
 import type { Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { NodeBus } from '../../core/ports/node-bus.js';
 import type { Json } from '../api/responses/json.js';
@@ -29,7 +30,7 @@ export class ClusterHistory {
     return this.#points({ ask: 'points', key });
   }
 
-  /** The sums over the queues that the client may see. */
+  /** The sums over the channels that the client may see. */
   totalPoints(clientId: string): Promise<Json<'History'>> {
     return this.#points({ ask: 'total', clientId });
   }
@@ -66,7 +67,8 @@ export class ClusterHistory {
         return history.pointsOf(question.key);
       case 'total': {
         const client = this.#gate.clientOf(question.clientId, UNKNOWN_HOST);
-        return history.totalPoints(this.#gate.enabled ? (queue) => client.sees('queue', queue) : undefined);
+        const seesAll = !this.#gate.enabled || isAdministrator(client);
+        return history.totalPoints(seesAll ? undefined : (kind, channel) => client.sees(kind, channel));
       }
       case 'rates':
         return [...history.rates].slice(0, RATES_PER_ANSWER_MAX);

@@ -74,6 +74,8 @@ export class History {
   #times: { readonly at: number; readonly messageTime: number }[] = [];
   #samples = 0;
   #rounds = 0;
+  /** The count of live messages in the last round. */
+  #livePublished = 0;
   #timer: Timer | undefined;
 
   constructor(parts: HistoryParts) {
@@ -107,16 +109,19 @@ export class History {
     return times.map((time) => pointOf(time, series?.sampleAt(time.at) ?? EMPTY_SAMPLE));
   }
 
-  /** The sums over all queues, or over those that `includes` accepts. */
-  async totalPoints(includes?: (queue: ChannelName) => boolean): Promise<readonly Point[]> {
+  /** The sums over all channels, or over the queues and logs that `includes` accepts. Live traffic is not kept by channel. */
+  async totalPoints(
+    includes?: (kind: 'queue' | 'log', channel: ChannelName) => boolean,
+  ): Promise<readonly Point[]> {
     const sums = this.#times.map((time) => ({
       time,
       sample: includes ? EMPTY_SAMPLE : this.#total.sampleAt(time.at),
     }));
-    await inSlices(includes ? this.#series.queue : [], ([name, series]) => {
-      if (series.size === 0 || includes?.(name as ChannelName) !== true) return;
-      for (const sum of sums) sum.sample = addSamples(sum.sample, series.sampleAt(sum.time.at));
-    });
+    for (const kind of ['queue', 'log'] as const)
+      await inSlices(includes ? this.#series[kind] : [], ([name, series]) => {
+        if (series.size === 0 || includes?.(kind, name as ChannelName) !== true) return;
+        for (const sum of sums) sum.sample = addToTotal(sum.sample, kind, series.sampleAt(sum.time.at));
+      });
     return sums.map(({ time, sample }) => pointOf(time, sample));
   }
 
@@ -173,6 +178,11 @@ export class History {
       });
     await each(broker.channelNames('queue'), (name) => this.#sampleQueue(round, name));
     await each(broker.channelNames('log'), (name) => this.#sampleLog(round, name));
+    await each([broker.live.stats()], ({ published }) => {
+      if (round.records)
+        round.total = { ...round.total, liveRate: rateOf(round, published, this.#livePublished) };
+      this.#livePublished = published;
+    });
     await each(round.partRates, ([name, inRate]) => {
       const key = `parts:${name}`;
       this.#record(round, this.#open('other', key), key, { ...EMPTY_SAMPLE, inRate: roundRate(inRate) });
@@ -207,6 +217,7 @@ export class History {
     if (isUnused && !this.#series.queue.has(name)) return;
     const series = this.#open('queue', name);
     const sample = {
+      ...EMPTY_SAMPLE,
       ready,
       delayed,
       inFlight,
@@ -217,7 +228,7 @@ export class History {
     };
     Object.assign(series, { sent, acknowledged, deadLettered });
     this.#record(round, series, `queue:${name}`, sample);
-    if (round.records) round.total = addSamples(round.total, sample);
+    if (round.records) round.total = addToTotal(round.total, 'queue', sample);
   }
 
   #sampleLog(round: Round, name: ChannelName): void {
@@ -234,7 +245,9 @@ export class History {
       const whole = settings.partOf ?? name;
       round.partRates.set(whole, (round.partRates.get(whole) ?? 0) + inRate);
     }
-    this.#record(round, series, `log:${name}`, { ...EMPTY_SAMPLE, inRate });
+    const sample = { ...EMPTY_SAMPLE, inRate, logRate: inRate };
+    this.#record(round, series, `log:${name}`, sample);
+    if (round.records) round.total = addToTotal(round.total, 'log', sample);
   }
 
   #open(group: 'queue' | 'log' | 'other', name: string): Series {
@@ -255,6 +268,11 @@ export class History {
     const { inRate, outRate, deadLetterRate } = sample;
     if (inRate + outRate + deadLetterRate > 0) round.rates.set(key, { inRate, outRate, deadLetterRate });
   }
+}
+
+/** A total's `inRate` is that of the queues alone, so that it can be compared with their `outRate`. */
+function addToTotal(total: Sample, kind: 'queue' | 'log', sample: Sample): Sample {
+  return addSamples(total, kind === 'queue' ? sample : { ...sample, inRate: 0 });
 }
 
 /** A counter that has fallen belongs to a channel that was created again. */

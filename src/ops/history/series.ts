@@ -14,6 +14,10 @@ export interface Sample extends Rates {
   readonly inFlight: number;
   /** Unix ms; 0 = no message. Unlike the age, it does not change while a queue is idle. */
   readonly oldestEnqueuedAt: number;
+  /** Records and events per second that logs have stored. */
+  readonly logRate: number;
+  /** Live events, commands and queries per second. */
+  readonly liveRate: number;
 }
 
 /** A sample as the admin API shows it. */
@@ -22,10 +26,30 @@ export interface Point extends Omit<Sample, 'oldestEnqueuedAt'> {
   readonly oldestAgeMs: number;
 }
 
-const SUMMED = ['ready', 'delayed', 'inFlight', 'inRate', 'outRate', 'deadLetterRate'] as const;
+const SUMMED = [
+  'ready',
+  'delayed',
+  'inFlight',
+  'inRate',
+  'outRate',
+  'deadLetterRate',
+  'logRate',
+  'liveRate',
+] as const;
+
+/** The points of a node of 0.7.0 lack these. */
+const RATES_SINCE_0_8: Partial<Point> = { logRate: 0, liveRate: 0 };
 
 export const NO_RATES: Rates = { inRate: 0, outRate: 0, deadLetterRate: 0 };
-export const EMPTY_SAMPLE: Sample = { ready: 0, delayed: 0, inFlight: 0, oldestEnqueuedAt: 0, ...NO_RATES };
+export const EMPTY_SAMPLE: Sample = {
+  ready: 0,
+  delayed: 0,
+  inFlight: 0,
+  oldestEnqueuedAt: 0,
+  logRate: 0,
+  liveRate: 0,
+  ...NO_RATES,
+};
 
 export function addSamples(a: Sample, b: Sample): Sample {
   const oldest = Math.min(a.oldestEnqueuedAt || b.oldestEnqueuedAt, b.oldestEnqueuedAt || a.oldestEnqueuedAt);
@@ -37,6 +61,8 @@ export function addSamples(a: Sample, b: Sample): Sample {
     inRate: a.inRate + b.inRate,
     outRate: a.outRate + b.outRate,
     deadLetterRate: a.deadLetterRate + b.deadLetterRate,
+    logRate: a.logRate + b.logRate,
+    liveRate: a.liveRate + b.liveRate,
   };
 }
 
@@ -45,9 +71,9 @@ export function addPoints(byNode: readonly (readonly Point[])[]): readonly Point
   const end = Math.min(...byNode.map((points) => points.at(-1)?.at ?? Infinity));
   const sums = new Map<number, Point>();
   for (const point of byNode.flat().filter(({ at }) => at <= end)) {
-    const sum = { ...point };
+    const sum = { ...RATES_SINCE_0_8, ...point };
     const known = sums.get(point.at);
-    for (const field of SUMMED) sum[field] = roundRate(point[field] + (known?.[field] ?? 0));
+    for (const field of SUMMED) sum[field] = roundRate(sum[field] + (known?.[field] ?? 0));
     sums.set(point.at, { ...sum, oldestAgeMs: Math.max(point.oldestAgeMs, known?.oldestAgeMs ?? 0) });
   }
   return [...sums.values()].sort((a, b) => a.at - b.at);

@@ -1,6 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
+import { kafka } from '../../rig/clients/kafka.js';
+import { eventsStore, native } from '../../rig/clients/native.js';
 import { AdminApi, type TopologyJson } from '../../support/clients/admin-api.js';
 import { connect } from 'amqplib';
 import { startServer } from '../../support/broker/server.js';
@@ -144,6 +146,41 @@ describe('the history', () => {
     await api.call('POST', 'test/reset', { keepResources: true });
     await tick();
     expect(await api.call('GET', 'history')).toMatchObject({ points: [points[0], points[0]] });
+  });
+
+  it("sums Kafka's records, stored events and live events apart from the queues", async () => {
+    const { running, api, tick } = await start();
+    const endpoint = { port: (listener: string) => running.address(listener).port };
+    await tick();
+    for (const [protocol, count] of [
+      [kafka, 10],
+      [eventsStore, 5],
+      [native, 20],
+    ] as const) {
+      const client = await protocol.connect(endpoint);
+      await client.create('clicks');
+      await client.send(
+        'clicks',
+        Array.from({ length: count }, () => ({ body: 'x', record: { timestamp: '1' } })),
+      );
+      await client.close();
+    }
+    const event = {
+      id: '',
+      clientId: 'a',
+      channel: 'news' as ChannelName,
+      metadata: '',
+      tags: [],
+      body: Buffer.from('x'),
+    };
+    for (let i = 0; i < 5; i++) running.broker.live.publish(event);
+    await tick();
+    await tick();
+    const { points } = await api.call<{ points: object[] }>('GET', 'history');
+    expect(points.slice(-2)).toMatchObject([
+      { inRate: 4, logRate: 3, liveRate: 1 },
+      { inRate: 0, logRate: 0, liveRate: 0 },
+    ]);
   });
 
   it('has the publish rates of topics and exchanges', async () => {

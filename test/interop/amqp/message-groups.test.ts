@@ -8,6 +8,7 @@ import { AdminApi } from '../../support/clients/admin-api.js';
 import { LinkClient } from '../../support/clients/amqp10-links.js';
 import { RawStomp } from '../../support/clients/raw-stomp.js';
 import { transactional, type AmqpClient } from '../../support/cluster/amqp-nodes.js';
+import { warningLog } from '../../support/cluster/nats-node.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 
 const ORDERED = { 'x-group-mode': 'ordered', 'x-group-header': 'customer' };
@@ -396,3 +397,15 @@ it('refuses groups with the strict point, and not in plain strict mode', async (
     'rabbitmq-message-groups',
   );
 });
+
+it.each([
+  [false, 0],
+  [true, 1],
+])(
+  'warns of groups only where it stands in for RabbitMQ: with the test API %s, %i times',
+  async (enable, count) => {
+    const log = warningLog();
+    await start(ORDERED, { log, config: { testApi: { enable } } });
+    expect(log.lines.filter((line) => line.includes('x-group-mode'))).toHaveLength(count);
+  },
+);

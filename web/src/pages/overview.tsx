@@ -22,10 +22,13 @@ export function OverviewPage({ overview }: { readonly overview: Overview }) {
     `resources?role=queue,reader&nested=false&sort=backlog&order=desc&max=${QUEUES_SHOWN}`,
     EVERY_MS,
   );
-  const { messages, connections, store } = overview;
+  const { messages, connections, cluster, store } = overview;
+  const latest = points.at(-1);
   const about = [
     `Up ${duration(overview.uptimeSeconds * 1000)}`,
-    `${bytes(overview.memoryBytes)} of memory`,
+    cluster === undefined
+      ? `${bytes(overview.memoryBytes)} of memory`
+      : `${bytes(cluster.memoryBytes)} of memory on ${plural(cluster.nodes, 'node')}`,
     `${bytes(store.usedBytes)} stored`,
   ];
   return (
@@ -37,13 +40,17 @@ export function OverviewPage({ overview }: { readonly overview: Overview }) {
           ['Ready', count(messages.ready)],
           ['In flight', count(messages.inFlight)],
           ['Delayed', count(messages.delayed)],
-          ['Messages in', rate(points.at(-1)?.inRate)],
-          ['Messages out', rate(points.at(-1)?.outRate)],
-          ['Connections', count(Object.values(connections).reduce((sum, open) => sum + open, 0))],
+          ['Into queues', rate(latest?.inRate)],
+          ['Out of queues', rate(latest?.outRate)],
+          ['Logs and live', rate(latest && latest.logRate + latest.liveRate)],
+          [
+            'Connections',
+            count(cluster?.connections ?? Object.values(connections).reduce((sum, open) => sum + open, 0)),
+          ],
         ]}
       />
       <div class="charts">
-        <Chart type={CHARTS.rates} points={points} />
+        <Chart type={CHARTS.allRates} points={points} />
         <Chart type={CHARTS.depth} points={points} />
         <Chart type={CHARTS.age} points={points} />
       </div>

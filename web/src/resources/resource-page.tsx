@@ -140,7 +140,8 @@ function Views({
 }) {
   const { kind, id, watchChannel: channel = resource.channel, stats } = resource;
   if (channel === undefined) return <Details resource={resource} fields={fields} />;
-  const stored = stats.ready ?? stats.events;
+  const stored =
+    stats.ready === undefined ? stats.events : stats.ready + (stats.inFlight ?? 0) + (stats.delayed ?? 0);
   const delayedTab = presentationOf(kind)?.delayedTab;
   const views = [
     { tab: '', title: 'Overview' },

@@ -236,7 +236,7 @@ function Node(props: {
 }
 
 function NodePanel({ node, close }: { readonly node: TopologyNode; readonly close: () => void }) {
-  const { ready, consumers, oldestAgeMs, inRate, outRate } = node.stats;
+  const { ready, inFlight, delayed, lag, consumers, oldestAgeMs, inRate, outRate } = node.stats;
   const known = (value: number | undefined, format: (value: number) => string): string =>
     value === undefined ? '' : format(value);
   return (
@@ -256,6 +256,9 @@ function NodePanel({ node, close }: { readonly node: TopologyNode; readonly clos
         entries={[
           ['Type', <TypeMark of={node} />],
           ['Ready', known(ready, count)],
+          ['In flight', known(inFlight, count)],
+          ['Delayed', known(delayed, count)],
+          ['Lag', known(lag, count)],
           ['Oldest', known(oldestAgeMs, age)],
           ['Consumers', known(consumers, count)],
           ['In', known(inRate, rate)],

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Topology } from '../api/types.js';
+import type { Topology, TopologyNode } from '../api/types.js';
 import { NODE_HEIGHT, NODE_WIDTH } from './geometry.js';
-import { deadLetterQueues, withAliasesAsEdges } from './graph.js';
+import { deadLetterQueues, figuresOf, withAliasesAsEdges } from './graph.js';
 import { openGroups } from './groups.js';
 import { layOut } from './layout.js';
 
@@ -104,4 +104,13 @@ describe('the topology', () => {
     const points = [...layout.edges.values()].flatMap((edge) => edge.points);
     expect(points.every(({ x, y }) => Number.isFinite(x + y))).toBe(true);
   });
+});
+
+it.each([
+  [{ ready: 0, inFlight: 0, delayed: 0 }, '0 ready'],
+  [{ ready: 0, inFlight: 0, delayed: 8 }, '8 delayed'],
+  [{ ready: 0, inFlight: 2, delayed: 8 }, '2 in flight'],
+  [{ ready: 0, inFlight: 2, delayed: 8, deadLetters: 1 }, '10 + 1 dead'],
+])('shows a queue with %j as %s', (stats, text) => {
+  expect(figuresOf({ stats } as TopologyNode)).toBe(text);
 });

@@ -44,6 +44,19 @@ export const CHARTS = {
     tick: compact,
     top: 1,
   },
+  allRates: {
+    title: 'Rates',
+    lines: [
+      ['inRate', 'Queues in', INDIGO],
+      ['outRate', 'Queues out', TEAL],
+      ['deadLetterRate', 'Dead letters', RED],
+      ['logRate', 'Logs', AMBER],
+      ['liveRate', 'Live', GREY],
+    ],
+    format: rate,
+    tick: compact,
+    top: 1,
+  },
   published: {
     title: 'Publish rate',
     lines: [['inRate', 'Published', INDIGO]],

@@ -41,6 +41,12 @@ export const Overview = object({
   logs: integer(),
   connections: map(integer(), 'Open connections of this node, by connector.'),
   memoryBytes: integer("This node's resident memory."),
+  cluster: v.optional(
+    object(
+      { nodes: integer(), connections: integer(), memoryBytes: integer() },
+      'In a cluster with several partitions: the open connections and the resident memory of all nodes that have answered, and their number.',
+    ),
+  ),
   store: object({ usedBytes: integer(), freeBytes: integer() }),
   refuses: v.optional(text('During a resource alarm: why sends are rejected.')),
   restartNeeded: v.optional(

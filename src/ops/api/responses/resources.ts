@@ -262,6 +262,12 @@ export const History = object({
       inRate: number(),
       outRate: number(),
       deadLetterRate: number(),
+      logRate: number(
+        'Records and events that logs have stored. In the sums of `GET /history`, the rates above count only queues.',
+      ),
+      liveRate: number(
+        'Live events, commands and queries. Only the sums of `GET /history` have them, and only for an administrator.',
+      ),
     }),
     'Oldest first. Rates are per second.',
   ),

@@ -300,6 +300,8 @@ export type History = {
     readonly inRate: number;
     readonly outRate: number;
     readonly deadLetterRate: number;
+    /** Records and events that logs have stored. In the sums of `GET /history`, the rates above count only queues. */ readonly logRate: number;
+    /** Live events, commands and queries. Only the sums of `GET /history` have them, and only for an administrator. */ readonly liveRate: number;
   }>;
 };
 export type IdleTimeout = {
@@ -472,6 +474,11 @@ export type Overview = {
   readonly logs: number;
   /** Open connections of this node, by connector. */ readonly connections: Readonly<Record<string, number>>;
   /** This node's resident memory. */ readonly memoryBytes: number;
+  /** In a cluster with several partitions: the open connections and the resident memory of all nodes that have answered, and their number. */ readonly cluster?: {
+    readonly nodes: number;
+    readonly connections: number;
+    readonly memoryBytes: number;
+  };
   readonly store: {
     readonly usedBytes: number;
     readonly freeBytes: number;

@@ -1,0 +1,21 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { AdminApi } from '../../support/clients/admin-api.js';
+import { KafkaWireClient } from '../../support/clients/kafka-wire.js';
+import { startKafkaNode } from '../../support/cluster/nats-node.js';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+
+describe.skipIf(natsMissing !== undefined)("a cluster's overview", () => {
+  it('has the connections of all nodes beside those of the node that answers', async () => {
+    const nats = await startNats();
+    onTestFinished(() => nats.stop());
+    const first = await startKafkaNode({ url: nats.url, partitions: 2 });
+    const second = await startKafkaNode({ url: nats.url, partitions: 2 });
+    for (const node of [first, second, second]) {
+      const wire = await KafkaWireClient.connect(node.address('kafka').port);
+      onTestFinished(() => wire.close());
+    }
+    await expect
+      .poll(() => new AdminApi(first).call('GET', 'overview'))
+      .toMatchObject({ connections: { kafka: 1 }, cluster: { nodes: 2, connections: 3 } });
+  });
+});
