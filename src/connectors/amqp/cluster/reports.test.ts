@@ -8,7 +8,7 @@ const IDS = ['runner', 'viewer'] as const;
 /** Two nodes, of which one runs a shovel. Each has its own copy of the list of nodes. */
 function start() {
   const shovel = { state: 'running' };
-  const join = (self: string, shovels: object) => {
+  const join = (self: string, shovels: Record<string, object>) => {
     const request = async (to: string, _service: unknown, body: Buffer): Promise<Buffer> => {
       const [name, report] = JSON.parse(body.toString()) as [string, Report];
       const { reports } = to === 'runner' ? runner : viewer;
@@ -19,7 +19,7 @@ function start() {
     const peers = { request, members: () => IDS, resourceAlarms: () => [] };
     const nodes = { self, listed: [...IDS] as string[], peers };
     const parts = { limits: { isEmpty: true }, shovelStatuses: () => shovels };
-    return { nodes, reports: new Reports(nodes as never, parts as never) };
+    return { nodes, shovels, reports: new Reports(nodes as never, parts as never) };
   };
   const runner: ReturnType<typeof join> = join('runner', { mover: shovel });
   const viewer: ReturnType<typeof join> = join('viewer', {});
@@ -49,4 +49,16 @@ it('replaces a report that it has given as an answer, although the next one equa
   shovel.state = 'running';
   await tick();
   expect(shown()).toBe('running');
+});
+
+it('replaces a report that it has sent to a node which was not on its list yet, even by an empty one', async () => {
+  const { runner, tick, shown } = start();
+  runner.nodes.listed = ['runner'];
+  await tick();
+  await tick();
+  expect(shown()).toBe('running');
+  delete runner.shovels['mover'];
+  runner.nodes.listed = [...IDS];
+  await tick();
+  expect(shown()).toBeUndefined();
 });

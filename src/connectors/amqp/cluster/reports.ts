@@ -12,14 +12,12 @@ export interface ReportsParts extends Pick<ConnectionContext, 'connections' | 'l
   readonly shovelStatuses: () => Report['shovels'];
 }
 
-const EMPTY = JSON.stringify({ occupants: [], shovels: {}, alarms: [] });
-
 /** What nodes tell each other unasked: the connections that count against limits, alarms, and the status of shovels. */
 export class Reports implements NodeReports {
   readonly #nodes: NodeList;
   readonly #parts: ReportsParts;
   readonly #received = new Map<string, Report>();
-  /** The report that each node has, as JSON. */
+  /** The report that each node is known to have, as JSON. */
   readonly #sent = new Map<string, string>();
   /** The nodes that have yet to answer a request for their report. */
   readonly #asked = new Set<string>();
@@ -80,7 +78,7 @@ export class Reports implements NodeReports {
     const report = this.own();
     const text = JSON.stringify(report);
     for (const node of listed)
-      if (node !== self && (this.#sent.get(node) ?? EMPTY) !== text) void this.sendTo(node, report);
+      if (node !== self && this.#sent.get(node) !== text) void this.sendTo(node, report);
     for (const node of listed) if (node !== self && !this.#received.has(node)) void this.#askFor(node);
   }
 
