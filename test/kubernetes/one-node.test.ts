@@ -110,4 +110,10 @@ describe('one node', () => {
     await release.deploy({ existingSecrets: ['kubemq'] });
     await expectEveryProtocol('tls', { ...(await release.endpoint()), authority: read('ca.pem') });
   });
+
+  it('lets `helm test` and `kubectl exec` in when it requires client certificates', async () => {
+    await release.deploy({ secure: { enabled: true }, tls: { clientCertificates: 'required' } });
+    await eventually('the broker', () => release.polymq('queues', 'list'));
+    expect(await release.test()).toContain('Succeeded');
+  });
 });

@@ -93,6 +93,16 @@ describe('a cluster with secure.enabled', () => {
     }
   });
 
+  it('does not replace an authority whose Secret is missing', async () => {
+    const authority = await namespace.get('secret/polymq-ca');
+    await namespace.kubectl(['delete', 'secret/polymq-ca']);
+    await expect(release.change({})).rejects.toThrow('The Secret polymq-ca with the authority');
+    await namespace.kubectl(
+      ['create', '--filename=-'],
+      JSON.stringify({ ...authority, metadata: { ...authority.metadata, resourceVersion: '' } }),
+    );
+  });
+
   it('opens its messages again after an uninstall', async () => {
     await release.polymq('send', 'kept', 'hello');
     await namespace.helm(['uninstall', 'polymq', '--wait']);

@@ -100,6 +100,7 @@ secretMounts: []
 
 tls:
   # A Secret with tls.crt and tls.key. It turns on TLS for every port.
+  # `kubectl exec`, `helm test` and the backups trust its ca.crt, which only a public authority's certificate can do without.
   existingSecret: ''
   # The certificate comes from variables such as SECURITY_CERT_DATA. Helm sees that in existingSecrets, but a tool that only renders the chart does not.
   fromVariables: false
@@ -132,6 +133,7 @@ service:
 # A Service of its own for each listener that you name here. `spec` takes further fields of the Service. For example:
 #   amqp: { type: LoadBalancer, annotations: {}, spec: { loadBalancerSourceRanges: [10.0.0.0/8] } }
 #   mqtt: { type: NodePort, nodePorts: { mqtt: 31883 } }
+# With TLS, the ports of AMQP, STOMP and MQTT have the names amqps, stomp-tls and mqtts. MQTT also has mqtt-ws.
 # Kafka gets a further port, on which clients are told `host`, and the node port or `port`:
 #   kafka: { type: LoadBalancer, host: kafka.example.com, port: 9094 }
 #   kafka: { type: NodePort, host: 192.0.2.10, nodePorts: { kafka: 31094 } }

@@ -66,6 +66,22 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
     for (const address of ['127.0.0.1', '192.0.2.1']) expect(certificate.checkIP(address)).toBe(address);
   });
 
+  it('gives the objects of two releases with long names different names that Kubernetes accepts', () => {
+    const names = ['production', 'prod-eu'].flatMap((end) => {
+      const values = {
+        ...SECURED,
+        mode: 'cluster',
+        fullnameOverride: `${'long-'.repeat(8)}${end}`,
+        expose: { kafka: KAFKA },
+      };
+      const { stdout } = run(['template', 'shop'], values);
+      return [...new Set(stdout.match(/(?<=^ {2}name: )long-\S+/gm))];
+    });
+    expect(names.length).toBeGreaterThan(10);
+    expect(new Set(names).size).toBe(names.length);
+    expect(names.filter((name) => name.length > 63)).toEqual([]);
+  });
+
   it('renders the same each time, unless it generates Secrets', () => {
     for (const secure of [{}, { enabled: true, generateSecrets: false }]) {
       const output = (): string => run(['template', 'shop'], { mode: 'cluster', secure }).stdout;

@@ -50,6 +50,10 @@ A listener is turned on only where neither the configuration file nor another va
 {{- if and $requiresTls (not (or (hasKey $env "POLYMQ_CA") (hasKey $existingVariables "POLYMQ_CA"))) -}}
   {{- with include "polymq.authorityFile" . }}{{ $_ := set $env "POLYMQ_CA" . }}{{ end -}}
 {{- end -}}
+{{- $tls := include "polymq.tls" . | fromYaml -}}
+{{- if and $tls.secret $tls.needsClientCertificate (not (or (hasKey $env "POLYMQ_CERT") (hasKey $existingVariables "POLYMQ_CERT"))) -}}
+  {{- $env = merge $env (dict "POLYMQ_CERT" "/etc/polymq/tls/tls.crt" "POLYMQ_KEY" "/etc/polymq/tls/tls.key") -}}
+{{- end -}}
 {{- range $name, $value := $env }}
 {{- /* Kubernetes expands $(NAME) in a value and turns $$ into $. */}}
 - { name: {{ $name }}, value: {{ replace "$" "$$" $value | toJson }} }

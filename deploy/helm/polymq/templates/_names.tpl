@@ -19,7 +19,11 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{/* The name of a further object, such as polymq-nats. Takes (list ROOT SUFFIX). */}}
 {{- define "polymq.nameOf" -}}
 {{- $suffix := index . 1 -}}
-{{- include "polymq.fullname" (first .) | trunc (int (sub 51 (len $suffix))) | trimSuffix "-" }}-{{ $suffix -}}
+{{- $name := include "polymq.fullname" (first .) -}}
+{{- $room := int (sub 51 (len $suffix)) -}}
+{{- /* Two long names may differ only in the part that is cut off. */ -}}
+{{- if gt (len $name) $room }}{{ $name = print (trunc (int (sub $room 6)) $name) (sha256sum $name | trunc 6) }}{{ end -}}
+{{- $name }}-{{ $suffix -}}
 {{- end }}
 
 {{/* The name by which clients in the Kubernetes cluster reach the broker. */}}

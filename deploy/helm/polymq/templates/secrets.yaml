@@ -33,6 +33,10 @@
   {{- with $installed.ca.data }}
     {{- $authority = buildCustomCert (get . "tls.crt") (get . "tls.key") }}
   {{- else }}
+    {{- with $installed.tls }}
+      {{- $advice := "Put it back, or set tls.existingSecret=%s. For a new authority, which every client must then trust, delete that Secret too." }}
+      {{- fail (printf (print "The Secret %s with the authority of the broker's certificate is missing. " $advice) (include "polymq.nameOf" (list $ "ca")) .metadata.name) }}
+    {{- end }}
     {{- /* With the same name as the Service, in any case, the broker's certificate would look self-signed. */}}
     {{- $authority = genCA "Polymq authority" $authorityDays }}
   {{- end }}
@@ -45,7 +49,7 @@
   {{- $old := ($installed.tls.metadata).annotations | default dict }}
   {{- $data := $installed.tls.data }}
   {{- $renewAt := get $old "polymq.io/renew-at" | int64 }}
-  {{- $isCurrent := and $data $installed.ca.data (eq (get $old "polymq.io/hosts") (join "," $hosts)) (lt (now | unixEpoch | int64) $renewAt) }}
+  {{- $isCurrent := and $data (eq (get $old "polymq.io/hosts") (join "," $hosts)) (lt (now | unixEpoch | int64) $renewAt) }}
   {{- if not $isCurrent }}
     {{- $addresses := list }}
     {{- $names := list }}

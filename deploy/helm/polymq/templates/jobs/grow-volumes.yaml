@@ -20,30 +20,30 @@
 {{- end }}
 {{- if $claims }}
 {{- $name := include "polymq.nameOf" (list . "grow-volumes") }}
-{{- $metadata := printf "%s\nannotations: { helm.sh/hook: pre-upgrade, helm.sh/hook-delete-policy: 'before-hook-creation,hook-succeeded', helm.sh/hook-weight: '%%d' }" (include "polymq.metadata" (list . $name)) }}
+{{- $metadata := printf "%s\nannotations: { helm.sh/hook: pre-upgrade, helm.sh/hook-delete-policy: 'before-hook-creation,hook-succeeded%%s', helm.sh/hook-weight: '%%d' }" (include "polymq.metadata" (list . $name)) }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  {{- printf $metadata 0 | nindent 2 }}
+  {{- printf $metadata ",hook-failed" 0 | nindent 2 }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
-  {{- printf $metadata 0 | nindent 2 }}
+  {{- printf $metadata ",hook-failed" 0 | nindent 2 }}
 rules:
   - { apiGroups: [''], resources: [persistentvolumeclaims], resourceNames: {{ toJson $claims }}, verbs: [patch] }
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  {{- printf $metadata 1 | nindent 2 }}
+  {{- printf $metadata ",hook-failed" 1 | nindent 2 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
 subjects: [{ kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote .Release.Namespace }} }]
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- printf $metadata 2 | nindent 2 }}
+  {{- printf $metadata "" 2 | nindent 2 }}
 spec:
   backoffLimit: 0
   template:

@@ -15,6 +15,9 @@
 {{- $volumes := append ($pod.spec.volumes | default list) (dict "name" "backups" "persistentVolumeClaim" (dict "claimName" .Values.restore.claim)) }}
 {{- if and (eq .Values.mode "single") (not .Values.persistence.existingClaim) }}
 {{- $claim := printf "data-%s-0" (include "polymq.fullname" .) }}
+{{- if and (not $installed) (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $claim) }}
+{{- fail (printf "A backup needs an empty store, but the claim %s exists. Delete it if you no longer need its messages, or install the chart under another name." $claim) }}
+{{- end }}
 {{- $volumes = append $volumes (dict "name" "data" "persistentVolumeClaim" (dict "claimName" $claim)) }}
 # The StatefulSet finds this claim by its name.
 apiVersion: v1
