@@ -2,7 +2,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import { REPLICAS } from '../src/app/cli/cluster-init/hosts.js';
 import { natsConfig } from '../src/app/cli/cluster-init/nats-config.js';
 import { SECURED_SETTINGS } from '../src/app/cli/security/secured-setup.js';
 import { SETTINGS } from '../src/app/settings.js';
@@ -26,8 +25,8 @@ const IN_A_POD: readonly (readonly [RegExp, string])[] = [
   [/"server\.key"/g, '"/etc/nats-tls/tls.key"'],
   [/"ca\.pem"/g, '"/etc/nats-tls/ca.crt"'],
   [/store_dir: .*/g, 'store_dir: "/data"'],
-  [/max_file_store: \d+/g, 'max_file_store: {{ .storageBytes }}'],
-  [/max_file: \d+/g, `max_file: {{ mul ${REPLICAS} .storageBytes }}`],
+  [/max_file_store: \d+/g, 'max_file_store: $$SERVER_BYTES'],
+  [/max_file: \d+/g, 'max_file: $$ACCOUNT_BYTES'],
   [/ *users: \[\{ nkey.*\n/g, ''],
 ];
 

@@ -107,6 +107,16 @@ describe('a cluster', () => {
     await ledger.expectProgress();
   });
 
+  it("keeps NATS's limit when that growth is rolled back", async () => {
+    const limits = async () => (await release.polymq('cluster', 'status')).match(/ of [\d.]+ [MG]iB/g);
+    const grown = await limits();
+    expect(grown).toHaveLength(3);
+    await release.rollBack();
+    await healthy();
+    expect(await limits()).toEqual(grown);
+    await ledger.expectProgress();
+  });
+
   it('is backed up on a schedule, and restored into a new installation', async () => {
     await expectBackupAndRestore(release);
     await ledger.expectProgress();

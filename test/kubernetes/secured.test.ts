@@ -113,7 +113,12 @@ describe('a cluster with secure.enabled', () => {
   it("leaves nothing after an uninstall and the manual's command", async () => {
     await namespace.helm(['uninstall', 'polymq', '--wait']);
     await release.follow('## Uninstall');
-    expect(await namespace.kubectl(['get', 'secrets,persistentvolumeclaims,jobs', '--output=name'])).toBe('');
+    const left = await namespace.kubectl([
+      'get',
+      'secrets,configmaps,persistentvolumeclaims,jobs',
+      '--output=name',
+    ]);
+    expect(left).not.toContain('polymq');
   });
 });
 

@@ -35,7 +35,7 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
       });
       expect(own['NATS_PASSWORD']).toBe(`"${env['NATS_PASSWORD']}"`);
       expect(text.includes('tls {')).toBe(values === SECURED);
-      expect(text).toContain(`max_file_store: ${8 * 2 ** 30}`);
+      expect([own['SERVER_BYTES'], own['ACCOUNT_BYTES']].map(Number)).toEqual([8 * 2 ** 30, 24 * 2 ** 30]);
     },
   );
 

@@ -52,6 +52,6 @@ spec:
 {{- else if $wasRestoring }}
 {{- $job := lookup "batch/v1" "Job" .Release.Namespace $name }}
 {{- if and $job (not ($job.status).succeeded) }}
-{{- fail (printf "The backup has not been imported, so the broker would not have its messages. See `kubectl logs --namespace %s job/%s`." .Release.Namespace $name) }}
+{{- fail (printf "The backup has not been imported by the last job. See `kubectl logs --namespace %s job/%s`. If the store already has its messages, as after a rollback, delete that job and upgrade again." .Release.Namespace $name) }}
 {{- end }}
 {{- end }}

@@ -29,10 +29,18 @@ true
 {{- join "," $urls -}}
 {{- end }}
 
-{{/* NATS may fill four fifths of its volume. It needs the rest while it compacts, and for its Raft logs. */}}
+{{/* What a server may store: four fifths of its volume, which never shrinks. It needs the rest while it compacts, and for its Raft logs. */}}
+{{- define "polymq.natsBytes" -}}
+{{- $size := include "polymq.bytes" .Values.cluster.nats.persistence.size | int64 -}}
+{{- $installed := "" -}}
+{{- if .Release.IsUpgrade -}}
+  {{- $installed = ((lookup "v1" "ConfigMap" .Release.Namespace (include "polymq.nameOf" (list . "nats-limits"))).data).SERVER_BYTES -}}
+{{- end -}}
+{{- max (div (mul 4 $size) 5) (int64 $installed) -}}
+{{- end }}
+
 {{- define "polymq.natsConfig" -}}
-{{- $storageBytes := div (mul 4 (include "polymq.bytes" .Values.cluster.nats.persistence.size | int64)) 5 -}}
-{{- tpl (.Files.Get "gen/nats.conf") (dict "isSecured" (include "polymq.isSecured" .) "storageBytes" $storageBytes "Template" .Template) -}}
+{{- tpl (.Files.Get "gen/nats.conf") (dict "isSecured" (include "polymq.isSecured" .) "Template" .Template) -}}
 {{- end }}
 
 {{- define "polymq.natsPod" -}}
@@ -47,6 +55,7 @@ metadata:
     {{- $labels | nindent 4 }}
   annotations:
     checksum/config: {{ include "polymq.natsConfig" . | sha256sum | quote }}
+    polymq.io/storage-bytes: {{ include "polymq.natsBytes" . | quote }}
 spec:
   {{- include "polymq.sharedPodFields" . | nindent 2 }}
   terminationGracePeriodSeconds: 60
@@ -56,6 +65,8 @@ spec:
     - name: nats
       image: {{ quote .Values.cluster.nats.image }}
       args: [--config, /etc/nats-config/nats.conf]
+      envFrom:
+        - configMapRef: { name: {{ include "polymq.nameOf" (list . "nats-limits") }} }
       env:
         - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
         {{- if $isSecured }}

@@ -42,6 +42,17 @@ metadata:
 data:
   {{- dict "nats.conf" (include "polymq.natsConfig" .) | toYaml | nindent 2 }}
 ---
+# As a hook, it is written after the volumes have grown, and no rollback lowers the limits below what the servers already hold.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "polymq.metadata" (list . (include "polymq.nameOf" (list . "nats-limits"))) | nindent 2 }}
+  annotations: { helm.sh/hook: 'pre-install,pre-upgrade', helm.sh/hook-weight: '3', helm.sh/hook-delete-policy: before-hook-creation }
+data:
+  SERVER_BYTES: {{ include "polymq.natsBytes" . | quote }}
+  # The account's limit counts each of the three replicas.
+  ACCOUNT_BYTES: {{ include "polymq.natsBytes" . | int64 | mul 3 | quote }}
+---
 apiVersion: v1
 kind: Service
 metadata:
