@@ -1,8 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { passTime } from '../../../test/support/harness/finish.js';
-import type { BrokerError } from '../../core/errors.js';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.js';
 import { type NodeStream } from '../../core/ports/placement.js';
 import type { Delivery } from '../../core/queue-types.js';
+import { MemoryJournal } from '../../journal/memory/memory-journal.js';
 import {
   ACK,
   channel,
@@ -299,6 +300,24 @@ it.each<[string, (world: World) => Promise<unknown>]>([
     expect([texts(tokens), await ready()]).toEqual([['old'], []]);
   },
 );
+
+it('delivers no message under a new sequence whose write has failed', async () => {
+  const { broker, cluster, clock, faults, get, crash, ready } = await start();
+  faults.holdCommits = true;
+  const appends = vi.spyOn(MemoryJournal.prototype, 'append');
+  await broker.settle({ tokens: await get(), settlement: { kind: 'nack', cause: 'failed', to: 'tail' } });
+  const journal = (appends.mock.contexts as MemoryJournal[]).find((one) => one.faults === faults)!;
+  appends.mockRestore();
+  const receiving = get();
+  await cluster.arrived();
+  faults.failNextGroup = new BrokerError('unavailable', 'NATS is not responding', OUTCOME_UNKNOWN);
+  journal.commit();
+  await passTime(clock, 200, 20);
+  crash();
+  const tokens = await receiving;
+  expect(await broker.settle({ tokens, settlement: ACK })).toEqual({ refused: [] });
+  expect([texts(tokens), await ready()]).toEqual([['old'], []]);
+});
 
 it("does not let a node that was given up requeue another node's delivery with the same token", async () => {
   const { broker, gateway, successor, clock, faults, get, crash, ready } = await start();

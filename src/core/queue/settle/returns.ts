@@ -1,5 +1,6 @@
 import { PARKED } from '../../commit-types.js';
 import type { CoreContext } from '../../core-context.js';
+import type { BrokerError } from '../../errors.js';
 import type { Requeue } from '../../records/records.js';
 import { dropsHead } from '../state/bounds.js';
 import type { DeadLetters } from '../dead-letter/dead-letters.js';
@@ -16,6 +17,9 @@ import type { BackoffSettings } from '../../queue-types.js';
 import { reportLeasesEnded } from '../reports/deliveries.js';
 import { isReporting } from '../reports/reporting.js';
 import { UNCONTESTED } from '../../ports/leadership.js';
+
+/** Pause before the write of new sequences is awaited again after a failure. */
+const WRITE_RETRY_MS = 50;
 
 /** Where and when requeued messages become ready; see `Requeue`. */
 type Place = Omit<Requeue, 'queue' | 'sequences'>;
@@ -245,10 +249,16 @@ export class Returns {
   }
 
   #holdUntilWritten(slots: readonly number[]): void {
-    const { pipeline, queues } = this.#core;
-    const written = new Promise((end) =>
-      pipeline.whenDurable({ position: -1, commit: () => end(undefined), lose: end }),
-    );
+    const { pipeline, queues, clock } = this.#core;
+    const written = new Promise<void>((commit) => {
+      // A failed write is repeated, and until then the next leader would not know the new sequences.
+      const lose = ({ kind }: BrokerError): void => {
+        if (kind === 'draining') commit();
+        else clock.after(WRITE_RETRY_MS, wait);
+      };
+      const wait = (): void => pipeline.whenDurable({ position: -1, commit, lose });
+      wait();
+    });
     for (const slot of slots) queues.renumbering.set(slot, written);
     void written.then(() => {
       for (const slot of slots) if (queues.renumbering.get(slot) === written) queues.renumbering.delete(slot);
