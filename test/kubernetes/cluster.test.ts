@@ -108,7 +108,7 @@ describe('a cluster', () => {
   });
 
   it("keeps NATS's limit when that growth is rolled back", async () => {
-    const limits = async () => (await release.polymq('cluster', 'status')).match(/ of [\d.]+ [MG]iB/g);
+    const limits = async () => (await release.polymq('cluster', 'status')).match(/(?<=\d MiB +)\d+ MiB/g);
     const grown = await limits();
     expect(grown).toHaveLength(3);
     await release.rollBack();
