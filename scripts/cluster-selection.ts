@@ -10,6 +10,7 @@ export const SHORT_RUN = [
   ...files('cross', [
     'admin/delete-if-empty',
     'any-to-any',
+    'problems/timer',
     'resources',
     'resources-amqp',
     'resources-aws',

@@ -5,6 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
 import type * as Polymq from '../../src/app/index.js';
 import type { ChannelName } from '../../src/core/channel-name.js';
+import { longestTurn } from './turns.js';
 
 const HOLD_MS_MAX = 50;
 const BATCH = 500;
@@ -18,25 +19,6 @@ const { values: options } = parseArgs({
     nats: { type: 'string' },
   },
 });
-
-function cpuMs(): number {
-  const { user, system } = process.cpuUsage();
-  return (user + system) / 1000;
-}
-
-/** The longest event loop turn during `work`. Wall time includes other processes and CPU time other threads, so the smaller counts. */
-async function longestTurn(work: Promise<unknown>): Promise<number> {
-  let [longest, wall, cpu] = [0, performance.now(), cpuMs()];
-  const tick = (): void => {
-    longest = Math.max(longest, Math.min(performance.now() - wall, cpuMs() - cpu));
-    [wall, cpu] = [performance.now(), cpuMs()];
-    timer = setImmediate(tick);
-  };
-  let timer = setImmediate(tick);
-  await work;
-  clearImmediate(timer);
-  return longest;
-}
 
 /** The clients run in another process, so that their work is not counted. */
 function scrape(port: number, clients: number): Promise<unknown> {

@@ -3,6 +3,7 @@ import { recordsBody, resetBody } from '../../src/ops/api/channels/partitions.js
 import {
   cursorQuery,
   deleteQuery,
+  problemsQuery,
   purgeBody,
   searchQuery,
   topologyQuery,
@@ -125,6 +126,15 @@ export const RESOURCES: Topic = {
       id: 'getHistory',
       summary: 'Get the recent depth, rates and age of all queues together',
       responses: { 200: ['The samples.', 'History'] },
+    },
+    'GET /api/v1/problems': {
+      id: 'listProblems',
+      summary: 'List what is stuck or probably wrong, with who holds it and what to do',
+      query: query(problemsQuery, {
+        search: 'Only the resources with this text in their names.',
+        max: 'The most resources whose problems to return.',
+      }),
+      responses: { 200: ['The problems.', 'ProblemList'] },
     },
     'GET /api/v1/topology': {
       id: 'getTopology',

@@ -203,6 +203,7 @@ export class SingleNodeRoot implements Instance, RunningBroker {
     const broker = started(this.#broker);
     return {
       broker,
+      partitions: () => [broker],
       stats: () => broker.stats(),
       journal: started(this.#journal),
       readiness: () => {

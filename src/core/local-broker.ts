@@ -56,6 +56,8 @@ import type { Snapshot } from './recovery/snapshot.js';
 import type { Inspection, InspectRequest } from './waiting-types.js';
 import { inspectGroups } from './queue/inspect/groups.js';
 import { inspect } from './queue/inspect/inspector.js';
+import { LiveQueueSample } from './queue/inspect/sample.js';
+import type { QueueSample } from './progress-types.js';
 import type { NodeLeases } from './reclaim-types.js';
 import { whileStopping } from './lease-ends.js';
 
@@ -326,6 +328,11 @@ export class LocalBroker implements OpenBroker {
 
   hasOutboxMessageFor(channel: ChannelName): Promise<boolean> {
     return this.#outboxPort?.hasMessageFor(channel) ?? Promise.resolve(false);
+  }
+
+  sampleQueue(name: ChannelName): QueueSample | undefined {
+    const queue = this.#core.leadership.held ? this.#core.queues.byName.get(name) : undefined;
+    return queue && new LiveQueueSample(this.#core, queue.groupedQueue);
   }
 
   subscriberLags(log: ChannelName): readonly SubscriberLag[] {

@@ -6,6 +6,7 @@ import type { Json } from './api/responses/json.js';
 import type { SnapshotSteps } from './backup/node-snapshots.js';
 import type { ConnectionPage, ConnectionQuery } from './connections.js';
 import type { Point, Rates } from './history/series.js';
+import type { Findings } from './problems/findings.js';
 import type { RouteStatus } from './routes/route-peers.js';
 import type { AuditQuery } from './security/audit.js';
 import type { SearchAnswer, SearchQuestion } from './trace/search/question.js';
@@ -76,6 +77,13 @@ export const CONNECTIONS = declareService<ConnectionCall>({
 
 /** Reads the samples of a node's own partitions. */
 export const HISTORY = declareService<HistoryCall>({ name: 'ops.history', since: '0.7.0', ...fromMemory() });
+
+/** Returns what a node has found wrong with the progress of its queues and readers. */
+export const PROBLEMS = declareService<Call<Record<string, never>, Findings>>({
+  name: 'ops.problems',
+  since: '0.8.0',
+  ...fromMemory(),
+});
 
 /** Says which routes a node runs. */
 export const ROUTES = declareService<RouteCall>({ name: 'ops.routes', since: '0.7.0', ...fromMemory() });

@@ -30,6 +30,7 @@ const MODULES: readonly CommandModule[] = [
   },
   { names: ['resources'], load: async () => (await import('./resources/resources.js')).resourcesCommand },
   { names: ['topology'], load: async () => (await import('./resources/topology.js')).topologyCommand },
+  { names: ['problems'], load: async () => (await import('./resources/problems.js')).problemsCommand },
   { names: ['schemas'], load: async () => (await import('./resources/schemas.js')).schemasCommand },
   { names: ['connections'], load: async () => (await import('./broker/connections.js')).connectionsCommand },
   { names: ['send'], load: async () => (await import('./messages/send.js')).sendCommand },

@@ -27,6 +27,7 @@ export function leaderSources(
 ): ApiSources {
   return {
     broker,
+    partitions: () => [broker],
     stats: () => broker.stats(),
     journal,
     cluster: membership.statusSource(),
@@ -63,6 +64,7 @@ export function nodeSources(node: ClusterNode, membership: Membership, phase: ()
       },
       queueStats: (name, withActivity) => broker.queueStats(name, withActivity),
     },
+    partitions: () => own.all().map((partition) => partition.broker),
     stats,
     journal: {
       get resourceAlarm() {

@@ -4,6 +4,7 @@ import { Connections } from '../../ops/connections.js';
 import { ClusterHistory } from '../../ops/history/cluster-history.js';
 import { History, type HistoryParts } from '../../ops/history/history.js';
 import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.js';
+import { ProblemMonitor, type MonitorParts } from '../../ops/problems/monitor.js';
 import { ResourceService } from '../../ops/resources/resource-service.js';
 import type { ResourceServiceParts } from '../../ops/resources/types.js';
 import type { TestApi } from '../../ops/test-api/test-api.js';
@@ -12,7 +13,8 @@ import { Watches } from '../../ops/watch/watches.js';
 
 type Parts = HistoryParts &
   WatchParts &
-  Omit<ResourceServiceParts, 'history'> & {
+  MonitorParts &
+  Omit<ResourceServiceParts, 'history' | 'findings'> & {
     readonly bus: NodeBus;
     readonly testApi: TestApi | undefined;
   };
@@ -22,26 +24,32 @@ export interface Administration {
   readonly connections: Connections;
   readonly clusterUsage: ClusterUsage;
   readonly watches: Watches;
+  readonly problems: ProblemMonitor;
   readonly stop: () => void;
 }
 
-/** Starts the parts of the admin API that work before its first request: the history, and the answers to other nodes. */
+/** Starts the parts of the admin API that work before its first request: the history, the search for problems, and the answers to other nodes. */
 export function startAdministration(parts: Parts): Administration {
   // With one partition, its leader has all channels and serves all connections.
   const bus = parts.placement.isPartitioned ? parts.bus : SINGLE_NODE;
   const own = new History({ ...parts, holdsState: parts.events.holdsState });
   const history = new ClusterHistory(own, parts.gate, bus);
-  const service = new ResourceService({ ...parts, history });
+  const problems = new ProblemMonitor(parts, bus);
+  const service = new ResourceService({ ...parts, history, findings: () => problems.ofCluster() });
   const watches = new Watches(parts, bus);
   parts.testApi?.onReset(() => own.clear());
+  parts.testApi?.onReset(() => problems.clear());
   void own.start();
+  problems.start();
   return {
     resourceAdmin: { service, history },
     connections: new Connections(parts, bus),
     clusterUsage: new ClusterUsage(parts, bus),
     watches,
+    problems,
     stop() {
       watches.stop();
+      problems.stop();
       own.stop();
       service.stop();
     },

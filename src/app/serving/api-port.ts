@@ -15,6 +15,7 @@ import type { Backups } from '../../ops/backup/backups.js';
 import type { Readiness } from '../../ops/health.js';
 import { createMetrics, type MetricsSources } from '../../ops/metrics.js';
 import type { NodeBus } from '../../core/ports/node-bus.js';
+import type { QueueRoundParts } from '../../ops/problems/queue-rounds.js';
 import type { RouteHost } from '../../ops/routes/host.js';
 import type { CertificateExpiry } from '../../ops/security/certificate-expiry.js';
 import type { Security } from '../../ops/security/security.js';
@@ -29,10 +30,11 @@ import type { ConnectorCredentials } from './credentials.js';
 import { NO_HOST } from '../../core/access/resource.js';
 
 /** The sources of the metrics, readiness and cluster status that the API port reports. */
-export type ApiSources = Pick<MetricsSources, 'broker' | 'stats' | 'journal' | 'cluster'> & {
-  readonly readiness: () => Readiness;
-  readonly partitionOf?: (target: RoutingTarget) => number;
-};
+export type ApiSources = Pick<MetricsSources, 'broker' | 'stats' | 'journal' | 'cluster'> &
+  Pick<QueueRoundParts, 'partitions'> & {
+    readonly readiness: () => Readiness;
+    readonly partitionOf?: (target: RoutingTarget) => number;
+  };
 
 /** The public parts of `Serving` that the API port shows. */
 interface ServingNode {
@@ -66,14 +68,14 @@ export function createApiPort(parts: ApiPortParts): { server: ApiServer; stop: (
   const { config, log, node, served } = parts;
   const { events, memory, security, testApi } = node;
   const sources = metricsSources(parts);
-  const metrics = createMetrics(sources);
   const open = (): Promise<ResourceManager> => node.openResources();
   node.traces.decodeWith((clientId) => decodersOf(parts, clientId));
   const protocols = protocolCatalog(config);
-  const { stop, ...administration } = startAdministration({
+  const { stop, problems, ...administration } = startAdministration({
     ...served,
     open,
     protocols,
+    partitions: sources.partitions,
     connectors: parts.running,
     routes: parts.routes,
     bus: parts.bus,
@@ -83,6 +85,7 @@ export function createApiPort(parts: ApiPortParts): { server: ApiServer; stop: (
     clock: node.clock,
     log,
   });
+  const metrics = createMetrics({ ...sources, problems: () => problems.metric() });
   const server = createApiServer({
     host: config.host,
     port: config.api.port,

@@ -13,6 +13,7 @@ import { whileLeading } from './network/while-leading.js';
 import { admittingTranslator } from './records/admission.js';
 import { FORMAT } from './records/translator.js';
 import { HANDLERS } from './requests/index.js';
+import { sampleGroups } from './resources/group-samples.js';
 import { lagMetrics } from './resources/metrics.js';
 import { runningResources } from './resources/operations.js';
 import { REGISTRY_LISTENER } from './schema-registry/config.js';
@@ -110,6 +111,15 @@ function createShared(config: KafkaConfig, context: ServerContext, coordinators:
   };
 }
 
+function topicHooks({ traces, faults }: Shared, groups: GroupCoordinator): ChannelHooks {
+  return {
+    view: traces.view,
+    guaranteesOf: () => FIRST_IN_FIRST_OUT,
+    logFaultKinds: TOPIC_FAULT_KINDS,
+    findConsumers: (query) => faults.fetchers.findConsumers(groups, query),
+  };
+}
+
 function createServer(
   config: KafkaConfig,
   context: ServerContext,
@@ -119,18 +129,12 @@ function createServer(
   const compactor = new Compactor(config, context);
   const shared = createShared(config, context, coordinators);
   const { traces } = shared;
-  const topicHooks: ChannelHooks = {
-    view: traces.view,
-    guaranteesOf: () => FIRST_IN_FIRST_OUT,
-    logFaultKinds: TOPIC_FAULT_KINDS,
-    findConsumers: (query) => shared.faults.fetchers.findConsumers(groups, query),
-  };
   const windows = windowHooks(shared.groupSettings, context, traces, shared.authorizer);
   const resources = runningResources(context, shared);
   return {
     hooks: {
       ...HOOKS,
-      channels: { [PREFIX]: topicHooks },
+      channels: { [PREFIX]: topicHooks(shared, groups) },
       translators: {
         [FORMAT]: Object.assign(admittingTranslator(context.ownBroker.registry, config), { windows }),
       },
@@ -140,6 +144,7 @@ function createServer(
       ...(await lagMetrics({ ...context, coordinated: partitioned?.registries })),
       ...shared.schemaRegistry.metrics(),
     ],
+    sampleReaders: () => sampleGroups(shared, context.ownBroker),
     async join() {
       shared.shares.finder.start();
       partitioned?.start(traces.observe.bind(traces));

@@ -17,6 +17,7 @@ import type { Clients } from './access/clients.js';
 import type { Identity } from './access/identity.js';
 import type { Lifetime } from './lifetime.js';
 import type { ConnectorResources } from './resources/resources.js';
+import type { ReaderSample } from './resources/reader-samples.js';
 import type { PortGuest } from '../../transport/net/shared-port.js';
 import type { TlsSource } from '../../transport/net/tls-gate.js';
 import type { TopicBridge } from './topic-bridge.js';
@@ -74,6 +75,8 @@ export interface Connector {
   status(): ConnectorStatus;
   /** Metrics that need a look at every resource, which would make `status` slow. It lets other work run in between. */
   slowMetrics?(): Promise<readonly MetricFamily[]>;
+  /** The readers of partitions that this node coordinates, for the search for problems. It loads no code. */
+  sampleReaders?(): Promise<readonly ReaderSample[]>;
   /** Its resources, with the operations that change them. Called only after `start` and before `stop`. */
   loadResources(): Promise<ConnectorResources>;
   /** Its open connections. The iteration may be paused. */

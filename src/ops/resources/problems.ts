@@ -1,4 +1,10 @@
 import { inSlices } from '../../base/slices.js';
+import type { Json } from '../api/responses/json.js';
+import { STANDING, type StandingCode } from '../problems/codes.js';
+import { describeFinding } from '../problems/describe.js';
+import { queueKey, readerKey, type Finding } from '../problems/findings.js';
+import type { ClusterFindings } from '../problems/monitor.js';
+import { messages } from '../problems/words.js';
 import type { Graph, GraphNode } from './graph.js';
 import { STRAY_QUEUE } from './stray-queues.js';
 import type { ResourceStats, ResourceView } from './view.js';
@@ -12,45 +18,45 @@ const GROWTH_MINUTES = 5;
 const MISSING_PER_NODE_MAX = 10;
 
 /** Something that is probably wrong. */
-export interface Problem {
-  readonly code:
-    | 'missing'
-    | 'missing-target'
-    | 'no-consumer'
-    | 'dead-letters'
-    | 'dead-letters-growing'
-    | 'unrouted'
-    | 'route-waiting'
-    | 'stray';
-  readonly message: string;
+type Problem = Json<'Problem'>;
+
+function problem(code: StandingCode, message: string): Problem {
+  return { code, message, ...STANDING[code] };
 }
 
 export function missingTarget({ type, name }: GraphNode, isForDeadLetters: boolean): Problem {
   const what = isForDeadLetters ? 'Dead letters' : 'Messages';
-  return { code: 'missing-target', message: `${what} go to ${type} '${name}', which does not exist.` };
+  return problem('missing-target', `${what} go to ${type} '${name}', which does not exist.`);
 }
 
 /** Empty unless the resource moves messages, as a route does, and waits. */
 export function routeProblems(view: ResourceView, resource: Resource): readonly Problem[] {
   const { type, name } = resource;
   const reason = view.whyWaiting(resource);
-  return reason === undefined
-    ? []
-    : [{ code: 'route-waiting', message: `The ${type} '${name}' waits. ${reason}` }];
+  return reason === undefined ? [] : [problem('route-waiting', `The ${type} '${name}' waits. ${reason}`)];
 }
 
-/** Finds the problems of a graph's nodes. */
+/** The one list of problems: what the nodes have found in their samples, and what a graph shows by itself. */
 export class Problems {
+  readonly unreachableNodes: number;
+  readonly #findings = new Map<string, Finding[]>();
+  readonly #resting: ReadonlySet<string>;
   readonly #view: ResourceView;
   /** The queues that get dead letters, by node id. `isDirect`: not through an exchange or a topic. */
   readonly #deadLetterQueues = new Map<string, { readonly isDirect: boolean; depthBefore: number }>();
 
-  private constructor(view: ResourceView) {
+  private constructor(view: ResourceView, { resting, unreachableNodes }: ClusterFindings) {
     this.#view = view;
+    this.#resting = new Set(resting);
+    this.unreachableNodes = unreachableNodes;
   }
 
   static async of(view: ResourceView, graph: Graph): Promise<Problems> {
-    const problems = new Problems(view);
+    const found = await view.parts.findings();
+    const problems = new Problems(view, found);
+    await inSlices(found.findings, (finding) => {
+      problems.#findings.set(finding.subject, [...(problems.#findings.get(finding.subject) ?? []), finding]);
+    });
     await Promise.all(graph.edges.flatMap(({ route }) => route?.flow?.refresh?.() ?? []));
     const keys: string[] = [];
     const reached = new Map<GraphNode, boolean>();
@@ -69,18 +75,42 @@ export class Problems {
     return problems;
   }
 
+  /** Those that are judged by progress come first. */
   at(node: GraphNode, stats: ResourceStats): readonly Problem[] {
+    const standing = this.#standingAt(node, stats);
+    if (this.#findings.size + this.#resting.size === 0) return standing;
+    const { client, parts } = this.#view;
+    const subjects = this.#subjectsOf(node);
+    const isResting = subjects.some((subject) => this.#resting.has(subject));
+    return [
+      ...subjects
+        .flatMap((subject) => this.#findings.get(subject) ?? [])
+        .flatMap((finding) => describeFinding(finding, client, parts.clock.now()) ?? []),
+      ...standing.filter(({ code }) => code !== 'no-consumer' || !isResting),
+    ];
+  }
+
+  #subjectsOf({ resource }: GraphNode): readonly string[] {
+    if (resource?.role === 'reader') return [readerKey(resource)];
+    if (resource?.role !== 'queue') return [];
+    const { broker } = this.#view.parts;
+    return [resource.channel, ...(resource.deadLetterQueues ?? [])].map((one) =>
+      queueKey(broker.resolve(one)),
+    );
+  }
+
+  #standingAt(node: GraphNode, stats: ResourceStats): readonly Problem[] {
     if (node.isMissing)
       return [
-        {
-          code: 'missing',
-          message: `The ${node.type} '${node.name}' does not exist, but other resources refer to it.`,
-        },
+        problem(
+          'missing',
+          `The ${node.type} '${node.name}' does not exist, but other resources refer to it.`,
+        ),
       ];
     if (node.kind === STRAY_QUEUE) {
       const message =
         "This queue has a protocol's prefix, but that protocol's clients cannot receive from it. Move its messages, and delete it.";
-      return [{ code: 'stray', message }];
+      return [problem('stray', message)];
     }
     if (node.role === 'reader') return readerProblems(stats);
     const outgoing = node.edges.filter(({ from }) => from === node);
@@ -98,10 +128,9 @@ export class Problems {
       stats.partitions === undefined &&
       this.#view.subscriberKindsOf(node.kind).length > 0
     )
-      problems.push({
-        code: 'unrouted',
-        message: 'Messages are published to it, but nothing is subscribed or bound to it.',
-      });
+      problems.push(
+        problem('unrouted', 'Messages are published to it, but nothing is subscribed or bound to it.'),
+      );
     const isPushed = outgoing.some(({ to, route }) => to.role === 'endpoint' || route !== undefined);
     // The backlog behind an alias is reported for the alias's target.
     const backlog = outgoing.some(({ relation }) => relation === 'alias')
@@ -121,21 +150,21 @@ export class Problems {
       const holds = `holds ${messages(depth)}`;
       const growth = depth - deadLetters.depthBefore;
       return growth > 0
-        ? {
-            code: 'dead-letters-growing',
-            message: `This dead-letter queue is growing: it ${holds}, ${growth} more than ${GROWTH_MINUTES} minutes ago.`,
-          }
-        : { code: 'dead-letters', message: `This dead-letter queue ${holds}.` };
+        ? problem(
+            'dead-letters-growing',
+            `This dead-letter queue is growing: it ${holds}, ${growth} more than ${GROWTH_MINUTES} minutes ago.`,
+          )
+        : problem('dead-letters', `This dead-letter queue ${holds}.`);
     }
     if (ready === 0 || isConsumed) return undefined;
-    return { code: 'no-consumer', message: `It has ${messages(ready)} ready and no consumer.` };
+    return problem('no-consumer', `It has ${messages(ready)} ready and no consumer.`);
   }
 }
 
 /** Consumers that choose their own partitions commit without being members, so a recent commit counts as a consumer. */
 function readerProblems({ lag = 0, consumers = 0, idleMs = Infinity }: ResourceStats): readonly Problem[] {
   if (lag === 0 || consumers > 0 || idleMs < POLLED_RECENTLY_MS) return [];
-  return [{ code: 'no-consumer', message: `It is ${messages(lag)} behind and has no members.` }];
+  return [problem('no-consumer', `It is ${messages(lag)} behind and has no members.`)];
 }
 
 /** Each node that dead letters reach, once, and whether they reach it directly. `reached` has the direct ones at first. */
@@ -145,8 +174,4 @@ function* deadLetterTargets(reached: Map<GraphNode, boolean>): Iterable<readonly
     if (node.role === 'queue') continue;
     for (const { from, to } of node.edges) if (from === node && !reached.has(to)) reached.set(to, false);
   }
-}
-
-function messages(count: number): string {
-  return count === 1 ? '1 message' : `${count} messages`;
 }

@@ -3,6 +3,7 @@ import { inSlices } from '../../base/slices.js';
 import { showsChannel } from '../../connectors/kit/resources/resource-manager.js';
 import { BrokerError } from '../../core/errors.js';
 import type { Json } from '../api/responses/json.js';
+import { WATCHED } from '../problems/codes.js';
 import { Graph, isInternalSubscription, nodeIdOf, type Edge, type GraphNode } from './graph.js';
 import { Problems } from './problems.js';
 import { Ranking } from './ranking.js';
@@ -61,6 +62,7 @@ export async function topologyOf(view: ResourceView, query: TopologyQuery): Prom
     edges,
     total: selection.total,
     truncated: selection.total > query.max || edgeCount > EDGES_MAX,
+    unreachableNodes: problems.unreachableNodes,
   };
 }
 
@@ -70,13 +72,15 @@ async function select(
   problems: Problems,
   query: TopologyQuery,
 ): Promise<Selection> {
-  const { focus, search = '', depth, max } = query;
+  const { focus, search = '', depth, max, onlyProblems = false } = query;
   if (focus !== undefined && query.paths === 'true') return pathsThrough(nodeNamed(view, graph, focus));
   if (focus !== undefined) return neighbourhood([nodeNamed(view, graph, focus)], depth ?? DEPTHS.focus);
   const { nodes: seeds, total } = await mostImportant(view, graph, problems, {
     hasText: containsIgnoringCase(search),
     max,
+    onlyProblems,
   });
+  if (onlyProblems) return { nodes: seeds, total };
   if (search !== '') {
     const near = await neighbourhood(seeds, depth ?? DEPTHS.search);
     return { nodes: near.nodes, total: Math.max(near.total, total) };
@@ -92,16 +96,30 @@ async function select(
   return { nodes: [...nodes], total };
 }
 
-/** The nodes that match: first those with problems, then those with edges, then those with traffic. */
+interface Wanted {
+  readonly hasText: (text: string) => boolean;
+  readonly max: number;
+  readonly onlyProblems: boolean;
+}
+
+/** The order of the nodes in a map that cannot show all. */
+const RANKS = { stuck: 0, problem: 1, linked: 2, busy: 3, other: 4 } as const;
+
+function rankOf(node: GraphNode, stats: ResourceStats, problems: Problems): number {
+  const [first] = problems.at(node, stats);
+  if (first !== undefined) return first.code in WATCHED ? RANKS.stuck : RANKS.problem;
+  if (node.edges.length > 0) return RANKS.linked;
+  return (stats.inRate ?? 0) > 0 ? RANKS.busy : RANKS.other;
+}
+
+/** The nodes that match, by their rank. */
 async function mostImportant(
   view: ResourceView,
   graph: Graph,
   problems: Problems,
-  { hasText, max }: { readonly hasText: (text: string) => boolean; readonly max: number },
+  { hasText, max, onlyProblems }: Wanted,
 ): Promise<Selection> {
   const ranking = new Ranking(max, 1, 1);
-  const rankOf = (node: GraphNode, stats: ResourceStats): number =>
-    problems.at(node, stats).length > 0 ? 0 : node.edges.length > 0 ? 1 : (stats.inRate ?? 0) > 0 ? 2 : 3;
   // An end of a route need not be in any list, as a topic filter is not.
   const unlisted = new Set(graph.edges.flatMap(({ route, from, to }) => (route ? [from.id, to.id] : [])));
   let total = 0;
@@ -116,15 +134,16 @@ async function mostImportant(
     );
     for (const one of found) unlisted.delete(nodeIdOf(one));
     await view.refresh(found);
-    total += found.length;
-    ranking.add(
-      found.map((one) => ({
+    const ranked = found
+      .map((one) => ({
         kind: one.kind,
         id: one.id,
         name: one.name.toLowerCase(),
-        value: rankOf(graph.nodeOf(one), view.statsOf(one)),
-      })),
-    );
+        value: rankOf(graph.nodeOf(one), view.statsOf(one), problems),
+      }))
+      .filter(({ value }) => !onlyProblems || value <= RANKS.problem);
+    total += ranked.length;
+    ranking.add(ranked);
   }
   const nodes: GraphNode[] = [];
   await inSlices(ranking.items, (key) => {
@@ -134,6 +153,8 @@ async function mostImportant(
   });
   await inSlices(graph.nodes.values(), (node) => {
     if ((node.resource !== undefined && !unlisted.has(node.id)) || !hasText(node.name)) return;
+    if (onlyProblems && problems.at(node, node.resource ? view.statsOf(node.resource) : {}).length === 0)
+      return;
     total++;
     if (nodes.length < max) nodes.push(node);
   });

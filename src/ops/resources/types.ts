@@ -5,6 +5,7 @@ import type { Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { Placement } from '../../core/ports/placement.js';
 import type { ClusterHistory } from '../history/cluster-history.js';
+import type { ClusterFindings } from '../problems/monitor.js';
 import type { ProtocolCatalog } from '../protocols.js';
 import type { Origin } from '../../core/access/resource.js';
 
@@ -16,6 +17,7 @@ export interface ResourceServiceParts {
   readonly open: () => Promise<ResourceManager>;
   readonly protocols: ProtocolCatalog;
   readonly history: ClusterHistory;
+  readonly findings: () => Promise<ClusterFindings>;
   /** Message time. */
   readonly clock: Clock;
 }
@@ -62,6 +64,8 @@ export interface TopologyQuery {
   readonly focus?: string | undefined;
   readonly paths?: 'true' | 'false' | undefined;
   readonly depth?: number | undefined;
+  /** Only the nodes that have problems, without their neighbours. A node of 0.7.0 ignores it. */
+  readonly onlyProblems?: true;
   readonly max: number;
 }
 

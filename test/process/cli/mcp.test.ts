@@ -96,6 +96,10 @@ describe('polymq mcp', () => {
       describe_resource: [queue('seen'), { name: 'seen', related: having({ relation: 'target' }) }],
       list_resource_kinds: [{ kind: 'sqs-queue' }, { fields: having({ path: ['name'] }) }],
       get_topology: [{ search: 'seen' }, { edges: [{ from: 'sns-topic:seen', to: 'sqs-queue:seen' }] }],
+      list_problems: [
+        { search: 'seen' },
+        { problems: having({ code: 'no-consumer', advice: expect.any(String) }) },
+      ],
       list_connections: [{}, { connections: [] }],
       search_messages: [{ queue: 'sqs.seen', fields: { order: 'A-101' } }, { messages: [{ messageId }] }],
       get_message: [{ queue: 'sqs.seen', ref: before.messages[0]!.ref }, { messageId }],

@@ -69,7 +69,7 @@ export const ADMIN_API: Protocol = {
     guarded('any $a', failing(/HTTP 404/, api('GET cluster?channel=$a')), ...filled),
     administered(failing(/HTTP 404/, api('POST cluster/finalize'))),
     guarded('read polymq.metrics', api('GET /metrics'), ...filled),
-    ...['channels', 'queues', 'resources', 'topology'].map((path) =>
+    ...['channels', 'queues', 'resources', 'topology', 'problems'].map((path) =>
       filtered('any $a', api(`GET ${path}`), ...filled),
     ),
     filtered('any $a EventsStore', api('GET logs'), ...logged),

@@ -38,6 +38,7 @@ const HEALTHY: Samples = {
   'polymq_partitions_without_leader{}': '0+0x30',
   'polymq_cluster_controller_leader{}': '1+0x30',
   'polymq_event_loop_delay_seconds{quantile="0.99"}': '0.01+0x30',
+  'polymq_problems{code="group-blocked"}': '0+0x30',
   'up{}': '1+0x30',
 };
 
@@ -51,6 +52,7 @@ const CASES: readonly (readonly [string | undefined, Samples])[] = [
     { 'polymq_queue_oldest_message_age_seconds{queue="sqs.unused"}': '0+0x15 60+60x14' },
   ],
   ['PolymqDeadLetters', { 'polymq_queue_dead_letters_total{queue="sqs.orders"}': '0+0x25 1+0x4' }],
+  ['PolymqConsumerProblem', { 'polymq_problems{code="group-blocked"}': '0+0x20 1+0x9' }],
   ['PolymqDiskFillingUp', { 'polymq_store_free_bytes{}': '1000000000+0x30' }],
   ['PolymqStorageQuotaNearlyFull', { 'polymq_storage_quota_used_bytes{quota="shop"}': '95+0x30' }],
   ['PolymqDiskAlarm', { 'polymq_disk_alarm{}': '1+0x30' }],

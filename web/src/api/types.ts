@@ -7,6 +7,7 @@ export type {
   MessageEvent as TraceEvent,
   Overview,
   Problem,
+  ProblemList,
   Protocols,
   ResourceDetail,
   ResourceKind as Kind,

@@ -1,8 +1,9 @@
-import type { HistoryPoint, Overview, ResourceList, Topology } from '../api/types.js';
-import { bytes, count, duration, plural, rate } from '../lib/format.js';
+import type { HistoryPoint, Overview, ProblemList, ResourceList } from '../api/types.js';
+import { bytes, count, duration, nameOf, plural, rate } from '../lib/format.js';
+import { linkTo } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
 import { BACKLOG_COLUMNS } from '../resources/lists.js';
-import { NodeLink } from '../topology/node-list.js';
+import { ProblemAdvice } from '../resources/problem-advice.js';
 import { Chart, CHARTS } from '../ui/chart.js';
 import { Icon } from '../ui/icon.js';
 import { Card, Facts, PageHeader } from '../ui/layout.js';
@@ -12,8 +13,7 @@ import { Endpoints, FirstMessage } from './endpoints.js';
 
 const EVERY_MS = 5_000;
 const QUEUES_SHOWN = 8;
-/** The topology lists nodes with problems first. */
-const NODES_READ = 50;
+const RESOURCES_READ = 50;
 const PROBLEMS_SHOWN = 5;
 
 export function OverviewPage({ overview }: { readonly overview: Overview }) {
@@ -83,41 +83,54 @@ function Backlogs({ resources }: Pick<ResourceList, 'resources'>) {
 }
 
 function Problems() {
-  const topology = useApi<Topology>(`topology?max=${NODES_READ}`, EVERY_MS);
+  const found = useApi<ProblemList>(`problems?max=${RESOURCES_READ}`, EVERY_MS);
   return (
     <Card title="Needs attention" aside={<a href="#/topology">Topology</a>}>
-      <Await of={topology}>
-        {({ nodes }) => {
-          const affected = nodes.filter(({ problems }) => problems.length > 0);
-          const hidden = affected.length - PROBLEMS_SHOWN;
-          return (
-            <ul class="problems">
-              {affected.length === 0 && (
-                <li class="good">
-                  <Icon name="check" /> No problems found.
-                </li>
-              )}
-              {affected.slice(0, PROBLEMS_SHOWN).map((node) => (
-                <li key={node.id}>
-                  <Icon name="warning" />
-                  <div>
-                    <NodeLink node={node} />
-                    <p class="muted">{node.problems.map(({ message }) => message).join(' ')}</p>
-                  </div>
-                </li>
-              ))}
-              {hidden > 0 && (
-                <li>
-                  <a href="#/topology?view=list">
-                    {affected.length === NODES_READ && 'At least '}
-                    {plural(hidden, 'more resource')}
-                  </a>
-                </li>
-              )}
-            </ul>
-          );
-        }}
+      <Await of={found}>
+        {({ problems, truncated, isComplete }) => (
+          <ul class="problems">
+            {problems.length === 0 && isComplete && (
+              <li class="good">
+                <Icon name="check" /> No problems found.
+              </li>
+            )}
+            {problems.slice(0, PROBLEMS_SHOWN).map((problem, index) => (
+              <ProblemItem key={index} problem={problem} />
+            ))}
+            {problems.length > PROBLEMS_SHOWN && (
+              <li>
+                <a href="#/topology?view=list">
+                  {truncated && 'At least '}
+                  {plural(problems.length - PROBLEMS_SHOWN, 'more problem')}
+                </a>
+              </li>
+            )}
+            {!isComplete && (
+              <li>
+                <Icon name="warning" /> A node has not answered, or runs an earlier release. Its problems are
+                missing.
+              </li>
+            )}
+          </ul>
+        )}
       </Await>
     </Card>
+  );
+}
+
+function ProblemItem({ problem }: { readonly problem: ProblemList['problems'][number] }) {
+  const { resource, message } = problem;
+  const link = resource.id === undefined ? undefined : linkTo(resource.kind, resource.id);
+  return (
+    <li>
+      <Icon name="warning" />
+      <div>
+        {link === undefined ? <b>{nameOf(resource)}</b> : <a href={link}>{nameOf(resource)}</a>}
+        <p class="muted">{message}</p>
+        <p class="muted">
+          <ProblemAdvice problem={problem} resourceLink={link} />
+        </p>
+      </div>
+    </li>
   );
 }

@@ -20,6 +20,7 @@ import { DeleteDialog, MoveDialog, PauseDialog, PurgeDialog } from './action-dia
 import { Details } from './details.js';
 import { CreateDialog, EditDialog } from './form-dialogs.js';
 import { listOf } from './lists.js';
+import { ProblemAdvice } from './problem-advice.js';
 
 const ACTIONS = [
   { action: 'pause', title: 'Pause', Dialog: PauseDialog },
@@ -86,8 +87,10 @@ export function ResourcePage(props: {
                 </a>
               )}
             </PageHeader>
-            {resource.problems.map(({ message }, index) => (
-              <Alert key={index}>{message}</Alert>
+            {resource.problems.map((problem, index) => (
+              <Alert key={index}>
+                {problem.message} <ProblemAdvice problem={problem} resourceLink={undefined} />
+              </Alert>
             ))}
             <Views resource={resource} fields={kind.fields} params={params} revision={revision} />
             {opened && <opened.Dialog kind={kind} resource={resource} close={close} />}

@@ -37,6 +37,15 @@ groups:
             Open the dead-letter queue in the console to see each message's reason. Fix the consumer or the messages, and then
             redrive them.
 
+      - alert: PolymqConsumerProblem
+        expr: sum by (job, code) (polymq_problems) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Consumers make too little progress: {{ $labels.code }}.'
+          description: >-
+            Run `polymq problems`, or open the console's front page. Both name the queue or group, the client, and what to do.
+
   - name: polymq-store
     rules:
       - alert: PolymqDiskFillingUp

@@ -75,6 +75,19 @@ const getTopology = tool('get_topology', {
     dataResult(await api.get(anyAnswer, withQuery('topology', query), { signal })),
 });
 
+const listProblems = tool('list_problems', {
+  title: 'List problems',
+  description:
+    'Answers "what is wrong, and who is stuck?". Lists stalled consumers, blocked groups and partitions, redelivery loops, growing backlogs, dead letters and missing targets, each with advice. It needs no tracing.',
+  annotations: READ_ONLY,
+  input: {
+    search: optionalText('Only the problems of resources whose names contain this text.'),
+    max: maxItems(30, 200),
+  },
+  run: async (query, { api, signal }) =>
+    dataResult(await api.get(anyAnswer, withQuery('problems', query), { signal })),
+});
+
 const listConnections = tool('list_connections', {
   title: 'List connections',
   description:
@@ -95,5 +108,6 @@ export const RESOURCE_TOOLS: readonly Tool[] = [
   describeResource,
   listResourceKinds,
   getTopology,
+  listProblems,
   listConnections,
 ];

@@ -75,6 +75,8 @@ export const EXIT = {
   usage: 2,
   /** There was nothing to receive or to look at. */
   empty: 3,
+  /** `polymq problems` has found some. */
+  problems: 4,
   /** Ctrl-C or SIGTERM ended the command before it was done. Shells report the same code for Ctrl-C. */
   interrupted: 130,
 } as const;

@@ -1,3 +1,4 @@
+import { percentDecode } from '../../../base/percent.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { NO_TAGS, type Tags } from '../../../core/message.js';
 import {
@@ -61,6 +62,7 @@ export const SQS_VIEW: ProtocolView = {
     };
   },
   unsearchedProperties: ['SenderId', 'SentTimestamp'],
+  groupIdOf: (encoded) => percentDecode(encoded) ?? encoded,
   leaseTerm: 'visibility timeout',
   deliveryLimitTerm: 'maxReceiveCount',
 };

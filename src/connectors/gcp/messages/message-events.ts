@@ -1,3 +1,4 @@
+import { percentDecode } from '../../../base/percent.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { StoredMessage } from '../../../core/message.js';
 import {
@@ -27,6 +28,7 @@ export const GCP_VIEW: ProtocolView = {
   contentOf: (stored) => ({ ...contentOf({ data: stored.body, fields: messageFields(stored, 0) }), stored }),
   unsearchedProperties: ['publishTime'],
   hasTopics: true,
+  groupIdOf: (encoded) => percentDecode(encoded) ?? encoded,
   leaseTerm: 'ack deadline',
   deliveryLimitTerm: 'maxDeliveryAttempts',
   groupTerm: 'ordering key',

@@ -17,6 +17,7 @@ import type { ConnectorResources } from '../resources/resources.js';
 import { ProtocolUse, USED_KIND } from './protocol-use.js';
 import type { HostedProtocol, OpenSession, ProtocolServer, SessionContext } from './protocol.js';
 import { Ports, type PortsPlan } from './ports.js';
+import type { ReaderSample } from '../resources/reader-samples.js';
 import type { Captures } from '../resources/captures.js';
 
 export interface HostedParts extends PortsPlan {
@@ -293,6 +294,10 @@ export class HostedConnector implements Connector {
     if (this.#parts.unrecordedKinds !== undefined && this.#isLeader && this.#server === undefined)
       await this.#load().catch((error: unknown) => this.#logFailure(error));
     return (await this.#server?.slowMetrics?.()) ?? [];
+  }
+
+  async sampleReaders(): Promise<readonly ReaderSample[]> {
+    return (await this.#server?.sampleReaders?.()) ?? [];
   }
 
   captures(): Captures | undefined {

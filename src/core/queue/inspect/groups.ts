@@ -2,9 +2,10 @@ import { inSlices } from '../../../base/slices.js';
 import type { ChannelName } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
 import { MessageView } from '../../message-codec.js';
+import type { ProtocolView } from '../../ports/observer.js';
 import type { InspectedGroup, InspectedGroups } from '../../waiting-types.js';
 import { messageIn } from '../reports/reporting.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import { readOrDamage } from '../state/damaged-bodies.js';
 import { DamagedBytes } from '../../ports/journal.js';
 
@@ -34,6 +35,14 @@ export async function inspectGroups(core: CoreContext, queue: GroupedQueue): Pro
   const listed = [];
   for (const group of trim()) listed.push({ ...group, state: await readState(core, queue, group.channel) });
   return { listed, total };
+}
+
+/** A group that has a name of its own, as clients name it. */
+export function groupIdOf(view: ProtocolView, { name, groupedQueue }: Queue): string {
+  const suffix = name.slice(groupedQueue.base.name.length);
+  const separator = groupedQueue.settings.subChannelMarks.find((one) => suffix.startsWith(one)) ?? '';
+  const encoded = suffix.slice(separator.length);
+  return view.groupIdOf?.(encoded) ?? encoded;
 }
 
 function byInterest(a: InspectedGroup, b: InspectedGroup): number {

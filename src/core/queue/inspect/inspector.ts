@@ -5,6 +5,7 @@ import { messageIn } from '../reports/reporting.js';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
 import { readyInOrder } from '../state/priority-levels.js';
 import { State } from '../state/message-table.js';
+import { groupIdOf } from './groups.js';
 import { EXAMINED_MAX, QueueLeases } from './queue-leases.js';
 import { queueWaitOf } from './queue-wait.js';
 
@@ -150,19 +151,11 @@ class Inspector {
         code: 'group-locked',
         ...group.lock.holder,
         until: group.lock.endsAt,
-        detail: this.#idOf(group),
+        detail: groupIdOf(this.#view, group),
       };
     if (!group.isGroup || !group.isOrdered || group.inFlight + group.held === 0) return undefined;
     if (group.eligible && sequence < (group.leased?.[0] ?? Infinity)) return undefined;
     return { code: 'group-blocked', blocker: this.#blockerOf(group) };
-  }
-
-  /** The group as clients name it. */
-  #idOf(group: Queue): string {
-    const suffix = group.name.slice(this.#queue.base.name.length);
-    const separator = this.#queue.settings.subChannelMarks.find((one) => suffix.startsWith(one)) ?? '';
-    const encoded = suffix.slice(separator.length);
-    return this.#view.groupIdOf?.(encoded) ?? encoded;
   }
 
   #blockerOf(group: Queue): Wait['blocker'] {
@@ -189,6 +182,10 @@ class Inspector {
     const needsLock = this.#view.needsGroupLock === true && member !== this.#queue.base;
     // The queue's pollers hold other groups, so they say nothing about this one.
     if (!needsLock || !['in-line', 'not-polled', 'no-consumer'].includes(wait.code)) return wait;
-    return { code: 'no-consumer', detail: this.#idOf(member), count: this.#queue.locks?.held.size };
+    return {
+      code: 'no-consumer',
+      detail: groupIdOf(this.#view, member),
+      count: this.#queue.locks?.held.size,
+    };
   }
 }

@@ -17,7 +17,7 @@ export function activityOf(queue: GroupedQueue, table: MessageTable): QueueActiv
 }
 
 /** Of the ready messages only the first of each list is looked at, so one that was requeued at the tail counts once it is first. */
-function oldestEnqueuedAt({ ready, members, inFlight }: GroupedQueue, table: MessageTable): number {
+export function oldestEnqueuedAt({ ready, members, inFlight }: GroupedQueue, table: MessageTable): number {
   if (ready + inFlight.size === 0) return 0;
   let oldest = Infinity;
   let searched = 0;

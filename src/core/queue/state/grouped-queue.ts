@@ -337,6 +337,8 @@ export class GroupedQueue extends MeteredChannel {
   acknowledged = 0;
   expired = 0;
   deadLettered = 0;
+  /** Extensions of leases, by which a long job differs from a stalled one. */
+  renewed = 0;
 
   constructor(
     id: number,

@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import { showsChannel } from '../../../connectors/kit/resources/resource-manager.js';
 import { oneOf, structure, tableOf } from '../../../input/schemas/shapes.js';
 import type { ClusterHistory } from '../../history/cluster-history.js';
+import { problemListOf } from '../../problems/list.js';
 import type { ResourceService } from '../../resources/resource-service.js';
 import { SORT_KEYS, type ResourceKey, type ResourceRequest, type Caller } from '../../resources/types.js';
 import type { ApiClients } from '../requests/clients.js';
@@ -57,6 +58,10 @@ export const topologyQuery = v.object({
   paths: v.optional(oneOf(['true', 'false'])),
   depth: v.optional(wholeInQuery(0, TOPOLOGY_DEPTH_MAX)),
   max: v.optional(wholeInQuery(1, TOPOLOGY_NODES_MAX), '500'),
+});
+export const problemsQuery = v.object({
+  search: v.optional(text),
+  max: v.optional(wholeInQuery(1, TOPOLOGY_NODES_MAX), '100'),
 });
 export const deleteQuery = v.object({ ifEmpty: v.optional(oneOf(['true', 'false']), 'false') });
 export const purgeBody = structure({ inFlight: v.optional(v.boolean(), false) });
@@ -137,6 +142,10 @@ export function resourceRoutes(
   app.get('/api/v1/topology', (request) =>
     run(request, { do: 'topology', query: readBody(topologyQuery, request.query) }),
   );
+  app.get('/api/v1/problems', async (request) => {
+    const query = { ...readBody(problemsQuery, request.query), onlyProblems: true } as const;
+    return problemListOf((await run(request, { do: 'topology', query })) as Json<'Topology'>);
+  });
 }
 
 function migrationRoute(app: Routes, clients: ApiClients, { service }: ResourceAdmin): void {

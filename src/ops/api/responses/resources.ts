@@ -65,6 +65,21 @@ export const ResourceStats = object(
 export const Problem = object({
   code: text('Such as `missing-target`, `no-consumer` or `dead-letters-growing`.'),
   message: text(),
+  advice: v.optional(text('What to do.')),
+  action: v.optional(
+    choice(
+      ['close-connection', 'move-message', 'reset-offsets'],
+      'The action of this API that the advice refers to.',
+    ),
+  ),
+  since: v.optional(time('When the broker first saw the lack of progress.')),
+  waiting: v.optional(integer('The messages that wait.')),
+  consumer: v.optional(text("The consumer that the message names, or a member's client id.")),
+  connection: v.optional(ConsumerConnection),
+  messageId: v.optional(
+    text('The message that blocks its group, or keeps coming back. Absent if it is only on disk.'),
+  ),
+  groupId: v.optional(text("That message's group, ordering key or session.")),
 });
 
 const PROBLEMS = list(Problem, 'What is probably wrong.');
@@ -313,6 +328,26 @@ export const Topology = object({
   ),
   total: integer('The number of nodes before the map was cut.'),
   truncated: boolean(),
+  unreachableNodes: v.optional(
+    integer('The cluster nodes whose problems are missing, because they have not answered.'),
+  ),
+});
+
+export const ProblemList = object({
+  problems: list(
+    object({
+      resource: object({
+        kind: text(),
+        id: v.optional(text('Absent if it does not exist.')),
+        ...NAMES,
+        ...CHANNEL,
+      }),
+      ...Problem.entries,
+    }),
+    'Those about progress come first.',
+  ),
+  truncated: boolean('More resources have problems.'),
+  isComplete: boolean('False if a node of the cluster has not answered, or runs an earlier release.'),
 });
 
 export const ResourceKindList = object({ kinds: list(ResourceKind) });

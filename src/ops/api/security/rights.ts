@@ -192,6 +192,7 @@ export const ADMIN_RIGHTS = {
   // Resources
   'GET /api/v1/resources': LIST,
   'GET /api/v1/topology': LIST,
+  'GET /api/v1/problems': LIST,
   'GET /api/v1/subjects': LIST,
   'GET /api/v1/subjects/:subject': DESCRIBE,
   'GET /api/v1/resources/:kind/:id': DESCRIBE,

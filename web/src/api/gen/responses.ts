@@ -490,6 +490,37 @@ export type Overview = {
 export type Problem = {
   /** Such as `missing-target`, `no-consumer` or `dead-letters-growing`. */ readonly code: string;
   readonly message: string;
+  /** What to do. */ readonly advice?: string;
+  /** The action of this API that the advice refers to. */ readonly action?: "close-connection" | "move-message" | "reset-offsets";
+  /** When the broker first saw the lack of progress. Unix time in milliseconds. */ readonly since?: number;
+  /** The messages that wait. */ readonly waiting?: number;
+  /** The consumer that the message names, or a member's client id. */ readonly consumer?: string;
+  readonly connection?: ConsumerConnection;
+  /** The message that blocks its group, or keeps coming back. Absent if it is only on disk. */ readonly messageId?: string;
+  /** That message's group, ordering key or session. */ readonly groupId?: string;
+};
+export type ProblemList = {
+  /** Those about progress come first. */ readonly problems: ReadonlyArray<{
+    readonly resource: {
+      readonly kind: string;
+      /** Absent if it does not exist. */ readonly id?: string;
+      /** The protocol's term, such as `SQS queue`. */ readonly type: string;
+      readonly name: string;
+      /** Its name in the queue, log and trace routes. A route or a reader has none. */ readonly channel?: string;
+    };
+    /** Such as `missing-target`, `no-consumer` or `dead-letters-growing`. */ readonly code: string;
+    readonly message: string;
+    /** What to do. */ readonly advice?: string;
+    /** The action of this API that the advice refers to. */ readonly action?: "close-connection" | "move-message" | "reset-offsets";
+    /** When the broker first saw the lack of progress. Unix time in milliseconds. */ readonly since?: number;
+    /** The messages that wait. */ readonly waiting?: number;
+    /** The consumer that the message names, or a member's client id. */ readonly consumer?: string;
+    readonly connection?: ConsumerConnection;
+    /** The message that blocks its group, or keeps coming back. Absent if it is only on disk. */ readonly messageId?: string;
+    /** That message's group, ordering key or session. */ readonly groupId?: string;
+  }>;
+  /** More resources have problems. */ readonly truncated: boolean;
+  /** False if a node of the cluster has not answered, or runs an earlier release. */ readonly isComplete: boolean;
 };
 export type Protocols = {
   /** All protocols, enabled or not. */ readonly protocols: ReadonlyArray<{
@@ -1035,6 +1066,7 @@ export type Topology = {
   }>;
   /** The number of nodes before the map was cut. */ readonly total: number;
   readonly truncated: boolean;
+  /** The cluster nodes whose problems are missing, because they have not answered. */ readonly unreachableNodes?: number;
 };
 export type Trace = {
   /** Oldest first. A search has them only if it found exactly one message. */ readonly events: ReadonlyArray<MessageEvent>;

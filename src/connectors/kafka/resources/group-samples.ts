@@ -1,0 +1,105 @@
+// Samples the groups that this node coordinates, for the search for problems.
+import { Slice } from '../../../base/slices.js';
+import type { Broker } from '../../../core/broker-api.js';
+import { BrokerError } from '../../../core/errors.js';
+import type { RegistryView } from '../../../core/registry/types.js';
+import type { AssignedPartition, ReaderSample } from '../../kit/resources/reader-samples.js';
+import type { StoredMember as ClassicMember } from '../groups/classic/member.js';
+import type { StoredMember as ConsumerMember } from '../groups/consumer/member.js';
+import type { GroupDescription, MemberDescription } from '../groups/group.js';
+import { offsetsOfGroup, type CommittedOffset } from '../groups/offsets.js';
+import { describeWindows, sharedTopicsOf } from '../groups/share/windows.js';
+import { storedGroup, storedGroupIds } from '../groups/stored-groups.js';
+import type { Shared } from '../shared.js';
+import { channelOf } from '../topics/names.js';
+import { KafkaError } from '../wire/errors.js';
+
+/** A group is left out while its coordinator or one of its partitions is moving. */
+export async function sampleGroups({ groups, partitioned }: Shared, broker: Broker): Promise<ReaderSample[]> {
+  const samples: ReaderSample[] = [];
+  const slice = new Slice();
+  for (const registry of partitioned?.registries ?? [broker.registry])
+    for (const groupId of storedGroupIds(registry)) {
+      if (slice.isSpent()) await slice.next();
+      try {
+        samples.push(await sampleOf(broker, registry, groupId, await groups.describe({ groupId })));
+      } catch (caught) {
+        if (!(caught instanceof BrokerError || caught instanceof KafkaError)) throw caught;
+      }
+    }
+  return samples;
+}
+
+async function sampleOf(
+  broker: Broker,
+  registry: RegistryView,
+  id: string,
+  group: GroupDescription | undefined,
+): Promise<ReaderSample> {
+  const offsets = offsetsOfGroup(registry, id);
+  const lastCommitAt = offsets.reduce((latest, { committedAt }) => Math.max(latest, committedAt), 0);
+  const sample = { kind: 'kafka-group', id, memberCount: group?.memberCount ?? 0, lastCommitAt };
+  if (group?.state !== 'Stable') return { ...sample, partitions: [] };
+  const partitions =
+    group.type === 'share'
+      ? await sharedPartitions(broker, group)
+      : ownedPartitions(registry, group, offsets);
+  return { ...sample, partitions };
+}
+
+function ownedPartitions(
+  registry: RegistryView,
+  group: GroupDescription,
+  offsets: readonly CommittedOffset[],
+): AssignedPartition[] {
+  const assigned = membersByLog(group);
+  const stored = storedGroup(registry, group.groupId).members as readonly (ClassicMember | ConsumerMember)[];
+  // Java's clients send max.poll.interval.ms as their rebalance timeout.
+  const timeouts = stored.map((one) => ('profile' in one ? one.profile : one).rebalanceTimeoutMs);
+  const workMsMax = timeouts.reduce((longest, ms) => Math.max(longest, ms), 0);
+  return offsets.flatMap(({ topic, partition, offset }) => {
+    const log = channelOf(topic, partition);
+    const member = assigned.get(log);
+    return member === undefined
+      ? []
+      : { topic, partition, log, offset, finished: 0, member: namesOf(member), workMsMax };
+  });
+}
+
+async function sharedPartitions(
+  { batches, registry }: Broker,
+  group: GroupDescription,
+): Promise<AssignedPartition[]> {
+  const assigned = membersByLog(group);
+  const windows = await describeWindows(batches, group.groupId, sharedTopicsOf(registry, group), true);
+  return windows.flatMap(({ topic, partition, start, finished, canLease, runs }) => {
+    const log = channelOf(topic, partition);
+    const held = runs.find(({ lease }) => lease !== undefined);
+    const member =
+      group.members.find(({ memberId }) => memberId === held?.lease?.holder) ?? assigned.get(log);
+    if (member === undefined) return [];
+    return {
+      topic,
+      partition,
+      log,
+      offset: start,
+      finished,
+      member: namesOf(member),
+      workMsMax: 0,
+      lease: held?.lease && { deliveries: held.deliveries, endsAt: held.lease.endsAt },
+      stopsAt: canLease ? undefined : runs.at(-1)?.end,
+    };
+  });
+}
+
+function membersByLog({ members }: GroupDescription): ReadonlyMap<string, MemberDescription> {
+  const byLog = new Map<string, MemberDescription>();
+  for (const member of members)
+    for (const { topic, partitions } of member.assignment)
+      for (const partition of partitions) byLog.set(channelOf(topic, partition), member);
+  return byLog;
+}
+
+function namesOf({ memberId, clientId, host }: MemberDescription): AssignedPartition['member'] {
+  return { id: memberId, clientId, host: host.replace(/^\//, '') };
+}

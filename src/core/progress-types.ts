@@ -1,0 +1,78 @@
+// What a queue's leader can read of its consumers' progress. Nothing here crosses nodes. See docs/adr/0106.
+import type { ChannelName } from './channel-name.js';
+import type { QueueSettings } from './queue-types.js';
+import type { NamedConsumer } from './waiting-types.js';
+
+/** Finds a message again in a later sample, also after a requeue has changed its sequence. */
+export interface MessageMark {
+  readonly slot: number;
+  readonly enqueuedAt: number;
+}
+
+export interface SampledMessage extends MessageMark {
+  readonly sequence: number;
+  /** All of its deliveries. The count stops at `DELIVERIES_COUNTED_MAX`. */
+  readonly deliveries: number;
+  /** The deliveries that count towards `deliveryLimit`. */
+  readonly receives: number;
+  /** 0 = none. */
+  readonly deliveryLimit: number;
+  /** It has been requeued with a delay. */
+  readonly wasPostponed: boolean;
+  /** Undefined unless it is in flight. `holder` numbers the queue's receivers. */
+  readonly lease: { readonly holder: number; readonly hasDeadline: boolean } | undefined;
+}
+
+export const DELIVERIES_COUNTED_MAX = 0xffff;
+
+/** The leases without a deadline that one receiver holds. */
+export interface Holding {
+  readonly holder: number;
+  readonly count: number;
+  /** The message with the lowest sequence. */
+  readonly first: SampledMessage;
+  readonly lastSequence: number;
+  /** It changes when one lease has replaced another. */
+  readonly sequenceSum: number;
+}
+
+/** The message that the others of an ordered group wait for. It is in flight, or it is the next one of a locked group. */
+export interface GroupHead {
+  readonly message: SampledMessage;
+  readonly waiting: number;
+  readonly lockEndsAt: number | undefined;
+}
+
+/** One queue at one moment. Its methods read the live queue, so they must not be used after an `await`. */
+export interface QueueSample {
+  readonly channel: ChannelName;
+  readonly settings: QueueSettings;
+  readonly ready: number;
+  readonly inFlight: number;
+  /** The ready messages that count against the length limits, and their bodies. */
+  readonly limited: { readonly ready: number; readonly readyBytes: number };
+  /** These counters start with the process or the leadership. `renewed` counts extensions of leases. */
+  readonly delivered: number;
+  readonly acknowledged: number;
+  readonly deadLettered: number;
+  readonly renewed: number;
+  /** A consumer is registered, or a receive waits. */
+  readonly hasReceivers: boolean;
+  readonly lastReceiveAt: number;
+  readonly holdings: readonly Holding[];
+  /** Leaves out first deliveries that have a deadline. The oldest come first. */
+  readonly groupHeads: readonly GroupHead[];
+  /** Of the messages in flight that were never postponed. */
+  readonly mostDelivered: SampledMessage | undefined;
+  /** Undefined if the message has left the queue. */
+  find(mark: MessageMark): SampledMessage | undefined;
+  /** Who holds the message, or its group's lock. Undefined if the queue does not know. */
+  holderOf(message: SampledMessage): NamedConsumer | undefined;
+  /** The message's id and group as clients see them. A message that is only on disk has no id here. */
+  namesOf(message: SampledMessage): {
+    readonly messageId: string | undefined;
+    readonly group: string | undefined;
+  };
+  /** See `QueueActivity.oldestEnqueuedAt`. */
+  oldestEnqueuedAt(): number;
+}

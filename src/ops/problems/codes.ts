@@ -1,0 +1,138 @@
+// Every problem, with how it is judged, what it says and what to do. The codes are released. See docs/adr/0106.
+import type { FactsByCode, Forecast, PartitionName, WatchedCode } from './findings.js';
+import { BlockedGroups } from './judges/blocked-groups.js';
+import { BlockedPartition } from './judges/blocked-partition.js';
+import { PartitionFallingBehind, QueueFallingBehind } from './judges/falling-behind.js';
+import type { PartitionJudge, QueueJudge } from './judges/judge.js';
+import { RedeliveryLoop } from './judges/redelivery-loop.js';
+import { StalledConsumers } from './judges/stalled-consumers.js';
+import { formatSpan, messages } from './words.js';
+
+export interface Remedy {
+  readonly advice: string;
+  /** What the console and the command line offer. Absent: the remedy is in the resource's settings, or outside the broker. */
+  readonly action?: 'close-connection' | 'move-message' | 'reset-offsets';
+}
+
+/** The parts of a sentence that depend on who reads it, and when. */
+export interface Wording {
+  /** Such as `consumer 'billing' at 10.0.0.7:51234`. */
+  readonly client: string;
+  readonly lasted: string;
+}
+
+interface Watched<Facts> {
+  /** Undefined if it has no meaning for a queue, or for a reader of partitions. */
+  readonly ofQueue: (new () => QueueJudge<Facts>) | undefined;
+  readonly ofPartition: (new () => PartitionJudge<Facts>) | undefined;
+  sentence(facts: Facts, wording: Wording): string;
+  remedy(facts: Facts): Remedy;
+}
+
+const CLOSE: Remedy = {
+  advice: 'Check that client. If it hangs, close its connection, and what it holds goes to another consumer.',
+  action: 'close-connection',
+};
+const SET_ASIDE: Remedy = {
+  advice:
+    "Look for the message in the consumer's log. Stop the consumer and move the message to another queue, or set a delivery limit and a dead-letter queue.",
+  action: 'move-message',
+};
+
+/** The problems that each node judges by the progress between its samples. */
+export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code]> } = {
+  'consumer-stalled': {
+    ofQueue: StalledConsumers,
+    ofPartition: undefined,
+    sentence: ({ cause, held, waiting }, { client, lasted }) =>
+      cause === 'held'
+        ? `For ${lasted}, ${client} has settled none of the ${messages(held)} that it holds, with ${waiting} more waiting.`
+        : `For ${lasted}, messages have come back and none was acknowledged, with ${held} in flight and ${waiting} more waiting. One is with ${client}.`,
+    remedy: ({ cause }) =>
+      cause === 'held'
+        ? CLOSE
+        : {
+            advice:
+              "Check the consumer's log. It fails on every message, does not acknowledge, or needs a longer lease.",
+          },
+  },
+  'group-blocked': {
+    ofQueue: BlockedGroups,
+    ofPartition: undefined,
+    sentence({ cause, groupTerm, group = '', messageId, deliveries, waiting }, { client, lasted }) {
+      const why = {
+        held: `${client} holds ${nameOf(messageId)}`,
+        failing: `${nameOf(messageId)} has been delivered ${deliveries} times, now to ${client}`,
+        locked: `${client} keeps its lock and takes no message`,
+      };
+      return `The ${groupTerm} '${group}' has been blocked for ${lasted}, with ${messages(waiting)} waiting: ${why[cause]}.`;
+    },
+    remedy: ({ cause }) => (cause === 'failing' ? SET_ASIDE : CLOSE),
+  },
+  'partition-blocked': {
+    ofQueue: undefined,
+    ofPartition: BlockedPartition,
+    sentence(facts, { lasted }) {
+      const { member, offset, isHeld, waiting } = facts;
+      const who = `member '${member.clientId}' at ${member.host} ${isHeld ? 'holds' : 'has not finished'} that record`;
+      return `For ${lasted}, ${partitionOf(facts)} has been blocked at offset ${offset}, with a lag of ${waiting}: ${who}.`;
+    },
+    remedy: () => ({
+      advice:
+        "Check that member, and restart it if it hangs. If it fails on the record, stop the group's members and reset the offset past it.",
+      action: 'reset-offsets',
+    }),
+  },
+  'redelivery-loop': {
+    ofQueue: RedeliveryLoop,
+    ofPartition: undefined,
+    sentence: ({ messageId, deliveries }, { client }) =>
+      `No delivery limit will stop ${nameOf(messageId)}, which keeps coming back. It has been delivered ${deliveries} times, last to ${client}.`,
+    remedy: () => SET_ASIDE,
+  },
+  'falling-behind': {
+    ofQueue: QueueFallingBehind,
+    ofPartition: PartitionFallingBehind,
+    sentence({ place, waiting, growthPerMinute, consumedPerMinute, forecast }, { lasted }) {
+      const where = place === undefined ? '' : ` in ${partitionOf(place)}`;
+      const pace = `The backlog of ${messages(waiting)} grows by ${growthPerMinute} a minute, while they finish ${consumedPerMinute}.`;
+      return `Its consumers have been falling behind${where} for ${lasted}. ${pace}${forecast === undefined ? '' : ` ${warningOf(forecast)}`}`;
+    },
+    remedy: () => ({ advice: 'Add consumers or make them faster, or slow the senders down.' }),
+  },
+};
+
+export const WATCHED_CODES = Object.keys(WATCHED) as readonly WatchedCode[];
+
+const MOVE_DEAD_LETTERS: Remedy = {
+  advice: 'Look at why they failed, fix the cause, and redrive them.',
+  action: 'move-message',
+};
+
+/** The problems that `ops/resources/problems.ts` judges from the resources as they are at a request. */
+export const STANDING = {
+  missing: { advice: 'Create it, or change the resources that refer to it.' },
+  'missing-target': { advice: 'Create the target, or choose another one.' },
+  'no-consumer': { advice: 'Start its consumers, or delete it if it is no longer used.' },
+  'dead-letters': MOVE_DEAD_LETTERS,
+  'dead-letters-growing': MOVE_DEAD_LETTERS,
+  unrouted: { advice: "Subscribe or bind a queue to it, or correct the publisher's address." },
+  'route-waiting': { advice: 'Remove the cause. It then goes on by itself.' },
+  stray: { advice: 'Correct the name that its senders use.', action: 'move-message' },
+} as const satisfies Record<string, Remedy>;
+
+export type StandingCode = keyof typeof STANDING;
+
+function nameOf(messageId: string | undefined): string {
+  return messageId === undefined || messageId === '' ? 'a message' : `the message '${messageId}'`;
+}
+
+function partitionOf({ topic, partition }: PartitionName): string {
+  return `partition ${partition} of '${topic}'`;
+}
+
+function warningOf({ limit, effect, inMs }: Forecast): string {
+  return inMs === 0
+    ? `The ${limit} is reached, and will ${effect} messages.`
+    : `At this pace, the ${limit} will begin to ${effect} messages in about ${formatSpan(inMs)}.`;
+}

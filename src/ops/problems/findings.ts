@@ -1,0 +1,69 @@
+// What a node has found by comparing its samples. Findings cross nodes as JSON, so a released field must keep its meaning.
+import type { ChannelName } from '../../core/channel-name.js';
+import type { NamedConsumer } from '../../core/waiting-types.js';
+import type { AssignedPartition } from '../../connectors/kit/resources/reader-samples.js';
+
+export interface BaseFacts extends NamedConsumer {
+  /** When the node first saw it, in message time. It may have begun earlier. */
+  readonly since: number;
+  /** The messages that are held up. */
+  readonly waiting: number;
+  readonly messageId?: string | undefined;
+  readonly group?: string | undefined;
+}
+
+export type PartitionName = Pick<AssignedPartition, 'topic' | 'partition'>;
+
+/** What a backlog runs into first, and when. */
+export interface Forecast {
+  readonly limit: 'length limit' | 'size limit' | 'time to live' | 'retention';
+  readonly effect: 'drop' | 'dead-letter' | 'refuse';
+  readonly inMs: number;
+}
+
+/** The facts of each problem that is judged by progress. */
+export interface FactsByCode {
+  /** `held`: it keeps its deliveries. `failing`: it takes them, and they come back. */
+  'consumer-stalled': BaseFacts & { readonly cause: 'held' | 'failing'; readonly held: number };
+  /** `locked`: the holder of the group's lock takes no message. */
+  'group-blocked': BaseFacts & {
+    readonly cause: 'held' | 'failing' | 'locked';
+    readonly groupTerm: string;
+    readonly deliveries: number;
+  };
+  'partition-blocked': BaseFacts &
+    PartitionName &
+    Pick<AssignedPartition, 'offset' | 'member'> & { readonly isHeld: boolean };
+  'redelivery-loop': BaseFacts & { readonly deliveries: number };
+  'falling-behind': BaseFacts & {
+    readonly place?: PartitionName | undefined;
+    readonly growthPerMinute: number;
+    readonly consumedPerMinute: number;
+    readonly forecast: Forecast | undefined;
+  };
+}
+
+export type WatchedCode = keyof FactsByCode;
+
+export interface Finding<Code extends WatchedCode = WatchedCode> {
+  readonly code: Code;
+  /** See `queueKey` and `readerKey`. */
+  readonly subject: string;
+  /** Whoever is shown the finding must be allowed to read this. */
+  readonly source: { readonly kind: 'queue' | 'log'; readonly channel: ChannelName };
+  readonly facts: FactsByCode[Code];
+}
+
+export interface Findings {
+  readonly findings: readonly Finding[];
+  /** The subjects whose consumers come at intervals, and are not overdue. */
+  readonly resting: readonly string[];
+}
+
+export function queueKey(channel: ChannelName): string {
+  return `queue:${channel}`;
+}
+
+export function readerKey({ kind, id }: { readonly kind: string; readonly id: string }): string {
+  return `${kind}:${id}`;
+}

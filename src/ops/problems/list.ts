@@ -1,0 +1,20 @@
+import type { Json } from '../api/responses/json.js';
+import { WATCHED } from './codes.js';
+
+/**
+ * The problems of a topology's nodes, with those that are judged by progress first. A leader of 0.7.0 sends no `unreachableNodes`, and none
+ * of those problems.
+ */
+export function problemListOf({ nodes, truncated, unreachableNodes }: Json<'Topology'>): Json<'ProblemList'> {
+  const problems = nodes.flatMap(({ kind, resourceId, type, name, channel, missing, problems: found }) =>
+    found.map((problem) => ({
+      resource: { kind, id: missing === true ? undefined : resourceId, type, name, channel },
+      ...problem,
+    })),
+  );
+  return {
+    problems: problems.sort((a, b) => Number(b.code in WATCHED) - Number(a.code in WATCHED)),
+    truncated,
+    isComplete: unreachableNodes === 0,
+  };
+}

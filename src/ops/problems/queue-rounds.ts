@@ -1,0 +1,110 @@
+import { Slice } from '../../base/slices.js';
+import type { OpenBroker } from '../../core/broker-types.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import type { MessageEvents } from '../../core/ports/observer.js';
+import type { QueueSample } from '../../core/progress-types.js';
+import { WATCHED, WATCHED_CODES } from './codes.js';
+import { queueKey, type FactsByCode, type Finding, type Findings, type WatchedCode } from './findings.js';
+import { Patience, type QueueJudge, type QueueMoment } from './judges/judge.js';
+import { Rhythm } from './rhythm.js';
+import { worstOf, type Rounds } from './rounds.js';
+
+export type SampledPartition = Pick<OpenBroker, 'channelNames' | 'sampleQueue' | 'idOf'>;
+
+export interface QueueRoundParts {
+  /** The partitions that this node leads. A new leadership has a new object. */
+  readonly partitions: () => readonly SampledPartition[];
+  readonly events: MessageEvents;
+}
+
+interface QueueRecord {
+  /** A queue that is created again has a new id. */
+  readonly id: number | undefined;
+  /** Undefined for a queue that holds no user's work. */
+  readonly groupTerm: string | undefined;
+  readonly rhythm: Rhythm;
+  readonly patience: Patience;
+  before: QueueMoment['before'] & Pick<QueueSample, 'lastReceiveAt'>;
+  /** Undefined while the queue is empty. */
+  judges: readonly (readonly [WatchedCode, QueueJudge<FactsByCode[WatchedCode]>])[] | undefined;
+}
+
+/** Samples and judges the queues that this node leads. A queue that has never had a message has no record. */
+export class QueueRounds implements Rounds {
+  readonly #parts: QueueRoundParts;
+  readonly #records = new WeakMap<SampledPartition, ReadonlyMap<ChannelName, QueueRecord>>();
+
+  constructor(parts: QueueRoundParts) {
+    this.#parts = parts;
+  }
+
+  async run(now: number): Promise<Findings> {
+    const findings: Finding[] = [];
+    const resting: string[] = [];
+    const slice = new Slice();
+    for (const partition of this.#parts.partitions()) {
+      const earlier = this.#records.get(partition);
+      const records = new Map<ChannelName, QueueRecord>();
+      for (const name of partition.channelNames('queue')) {
+        if (slice.isSpent()) await slice.next();
+        const queue = partition.sampleQueue(name);
+        if (queue === undefined || queue.ready + queue.delivered + queue.inFlight === 0) continue;
+        const id = partition.idOf('queue', name);
+        const known = earlier?.get(name);
+        const record = known !== undefined && known.id === id ? known : this.#newRecord(id, queue, now);
+        records.set(name, record);
+        findings.push(...judgeQueue(record, queue, now));
+        if (queue.ready > 0 && record.rhythm.isResting(now)) resting.push(queueKey(name));
+      }
+      this.#records.set(partition, records);
+    }
+    return { findings, resting };
+  }
+
+  #newRecord(id: number | undefined, queue: QueueSample, now: number): QueueRecord {
+    const { events } = this.#parts;
+    const place = events.holdsState(queue) ? undefined : events.placeNamed(queue.channel);
+    const isUsers =
+      place !== undefined &&
+      !place.isInternalSubscription &&
+      place.view.transitOf?.(place.resource) !== 'internal';
+    return {
+      id,
+      groupTerm: isUsers ? place.view.groupTerm : undefined,
+      rhythm: new Rhythm(now),
+      patience: new Patience(),
+      before: countersOf(queue),
+      judges: undefined,
+    };
+  }
+}
+
+function judgeQueue(record: QueueRecord, queue: QueueSample, now: number): readonly Finding[] {
+  const { groupTerm, before, patience } = record;
+  if (groupTerm === undefined) return [];
+  const { channel, ready, inFlight, hasReceivers, delivered, lastReceiveAt } = queue;
+  record.before = countersOf(queue);
+  const wasRead = delivered !== before.delivered || lastReceiveAt !== before.lastReceiveAt;
+  record.rhythm.note(hasReceivers || inFlight > 0 || wasRead, now);
+  const isEmpty = ready + inFlight === 0;
+  const judges = record.judges ?? (isEmpty ? [] : newJudges());
+  record.judges = isEmpty ? undefined : judges;
+  const moment = { now, queue, before, patience, groupTerm };
+  const findings: Finding[] = [];
+  for (const [code, judge] of judges)
+    for (const facts of judge.judge(moment))
+      findings.push({ code, subject: queueKey(channel), source: { kind: 'queue', channel }, facts });
+  return worstOf(findings);
+}
+
+function newJudges(): NonNullable<QueueRecord['judges']> {
+  return WATCHED_CODES.flatMap((code) => {
+    const Judge = WATCHED[code].ofQueue;
+    return Judge === undefined ? [] : [[code, new Judge()] as const];
+  });
+}
+
+function countersOf(queue: QueueSample): QueueRecord['before'] {
+  const { delivered, acknowledged, deadLettered, renewed, lastReceiveAt } = queue;
+  return { delivered, acknowledged, deadLettered, renewed, lastReceiveAt };
+}

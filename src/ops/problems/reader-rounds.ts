@@ -1,0 +1,97 @@
+import { Slice } from '../../base/slices.js';
+import type { Connector } from '../../connectors/kit/connector.js';
+import { lagOf } from '../../connectors/kit/resources/partitions.js';
+import type { AssignedPartition, ReaderSample } from '../../connectors/kit/resources/reader-samples.js';
+import type { Broker } from '../../core/broker-api.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import { WATCHED, WATCHED_CODES } from './codes.js';
+import { readerKey, type FactsByCode, type Finding, type Findings, type WatchedCode } from './findings.js';
+import { GAP_MS_MAX, type PartitionJudge, type PartitionMoment } from './judges/judge.js';
+import { Rhythm } from './rhythm.js';
+import { worstOf, type Rounds } from './rounds.js';
+
+export interface ReaderRoundParts {
+  readonly connectors: readonly Pick<Connector, 'sampleReaders'>[];
+  readonly broker: Pick<Broker, 'refresh' | 'logStats' | 'readLog'>;
+}
+
+interface PartitionRecord {
+  seenAt: number;
+  readonly judges: readonly (readonly [WatchedCode, PartitionJudge<FactsByCode[WatchedCode]>])[];
+}
+
+interface ReaderRecord {
+  readonly rhythm: Rhythm;
+  lastCommitAt: number;
+  readonly partitions: Map<ChannelName, PartitionRecord>;
+}
+
+/** Samples and judges the readers of partitions that this node coordinates. */
+export class ReaderRounds implements Rounds {
+  readonly #parts: ReaderRoundParts;
+  readonly #slice = new Slice();
+  #records: ReadonlyMap<string, ReaderRecord> = new Map();
+
+  constructor(parts: ReaderRoundParts) {
+    this.#parts = parts;
+  }
+
+  async run(now: number): Promise<Findings> {
+    const { connectors, broker } = this.#parts;
+    const earlier = this.#records;
+    // A round that fails forgets everything, because consumers could not work while a partition had no leader.
+    this.#records = new Map();
+    const readers = (await Promise.all(connectors.map(async (one) => one.sampleReaders?.() ?? []))).flat();
+    const logs = new Set(readers.flatMap(({ partitions }) => partitions.map(({ log }) => log)));
+    if (logs.size > 0) await broker.refresh([...logs]);
+    const records = new Map<string, ReaderRecord>();
+    const findings: Finding[] = [];
+    const resting: string[] = [];
+    for (const reader of readers) {
+      const key = readerKey(reader);
+      const { memberCount, lastCommitAt } = reader;
+      const record = earlier.get(key) ?? { rhythm: new Rhythm(now), lastCommitAt, partitions: new Map() };
+      records.set(key, record);
+      record.rhythm.note(memberCount > 0 || lastCommitAt !== record.lastCommitAt, now);
+      record.lastCommitAt = lastCommitAt;
+      if (record.rhythm.isResting(now)) resting.push(key);
+      findings.push(...worstOf(await this.#judge(reader, record, now)));
+    }
+    this.#records = records;
+    return { findings, resting };
+  }
+
+  async #judge(reader: ReaderSample, { partitions }: ReaderRecord, now: number): Promise<Finding[]> {
+    const findings: Finding[] = [];
+    for (const partition of reader.partitions) {
+      if (this.#slice.isSpent()) await this.#slice.next();
+      const moment = this.#momentOf(partition, now);
+      if (moment === undefined) continue;
+      const record = partitions.get(partition.log) ?? { seenAt: now, judges: newJudges() };
+      partitions.set(partition.log, Object.assign(record, { seenAt: now }));
+      const source = { kind: 'log', channel: moment.log.settings.partOf ?? partition.log } as const;
+      for (const [code, judge] of record.judges) {
+        const facts = await judge.judge(moment);
+        if (facts !== undefined) findings.push({ code, subject: readerKey(reader), source, facts });
+      }
+    }
+    for (const [log, { seenAt }] of partitions) if (now - seenAt > GAP_MS_MAX) partitions.delete(log);
+    return findings;
+  }
+
+  #momentOf(partition: AssignedPartition, now: number): PartitionMoment | undefined {
+    const { broker } = this.#parts;
+    const { log: channel, offset, finished } = partition;
+    const log = broker.logStats(channel);
+    const nextRecord: PartitionMoment['nextRecord'] = async () =>
+      (await broker.readLog({ channel, fromSequence: offset + 1, max: 1 }))[0];
+    return log && { now, partition, log, lag: lagOf(offset, log, finished), nextRecord };
+  }
+}
+
+function newJudges(): PartitionRecord['judges'] {
+  return WATCHED_CODES.flatMap((code) => {
+    const Judge = WATCHED[code].ofPartition;
+    return Judge === undefined ? [] : [[code, new Judge()] as const];
+  });
+}

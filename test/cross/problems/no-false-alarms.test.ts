@@ -1,0 +1,153 @@
+// What looks like a problem and is none. Each test looks at every sample.
+import { describe, expect, it } from 'vitest';
+import { amqp } from '../../rig/clients/amqp.js';
+import type { Protocol } from '../../rig/clients/client.js';
+import { kafka } from '../../rig/clients/kafka.js';
+import { native } from '../../rig/clients/native.js';
+import { pubSub } from '../../rig/clients/pubsub.js';
+import { serviceBus } from '../../rig/clients/service-bus.js';
+import { sqs, sqsFifo } from '../../rig/clients/sqs.js';
+import { bodies, LEASE_MS, take, useScenes } from './scene.js';
+
+const newScene = useScenes();
+const HOUR_MS = 3_600_000;
+
+async function open(protocol: Protocol, count: number, options: object = {}, consuming: object = {}) {
+  const scene = newScene();
+  const client = await scene.connect(protocol);
+  await client.create(scene.name, { leaseMs: 60_000, ...options });
+  await client.send(scene.name, bodies(count, { key: protocol === amqp ? undefined : 'k' }));
+  return { scene, client, consumer: await client.consume(scene.name, { prefetch: 0, ...consuming }) };
+}
+
+describe('a long job', () => {
+  it.each([sqsFifo, pubSub])(
+    'that renews its lease in an ordered group of $name, even after two failures',
+    async (protocol) => {
+      const { scene, consumer } = await open(protocol, 3, { isOrdered: true });
+      for (let i = 0; i < 2; i++) await consumer.release(await take(consumer, 1));
+      const held = await take(consumer, 1);
+      expect(await scene.steps(8, () => consumer.postpone!(held, 60_000))).toEqual([]);
+    },
+  );
+
+  it("that renews its session's lock", async () => {
+    const { scene, consumer } = await open(
+      serviceBus,
+      3,
+      { settings: { requiresSession: true } },
+      { session: 'k' },
+    );
+    await take(consumer, 1);
+    const { receiver } = consumer as unknown as { receiver: { renewSessionLock(): Promise<Date> } };
+    expect(await scene.steps(8, () => receiver.renewSessionLock())).toEqual([]);
+  });
+
+  it('that renews its lock in a share group', async () => {
+    const { scene } = await open(kafka, 3);
+    const member = await scene.shareMember('app', { 'share.record.lock.duration.ms': '60000' });
+    expect(await member.fetch()).toBe('0-2#1');
+    const renew = async () => expect(await member.ack(0, 2, 'renew')).toBe('NONE');
+    expect(await scene.steps(8, renew)).toEqual([]);
+  });
+
+  it("within its queue's visibility timeout", async () => {
+    const { scene, consumer } = await open(sqsFifo, 3, { leaseMs: HOUR_MS });
+    await take(consumer, 1);
+    expect(await scene.steps(8)).toEqual([]);
+  });
+
+  it('without a deadline, while nothing waits', async () => {
+    const { scene, consumer } = await open(amqp, 1, {}, { prefetch: 1 });
+    await take(consumer, 1);
+    expect(await scene.steps(8)).toEqual([]);
+  });
+
+  it('beside short ones of the same consumer', async () => {
+    const { scene, consumer } = await open(amqp, 20, {}, { prefetch: 2 });
+    await take(consumer, 1);
+    expect(await scene.steps(8, async () => consumer.ack(await take(consumer, 1)))).toEqual([]);
+  });
+
+  it('without a deadline, once its queue has seen one end, until it takes twice as long', async () => {
+    const { scene, consumer } = await open(amqp, 4, {}, { prefetch: 1 });
+    const first = await take(consumer, 1);
+    await scene.steps(5);
+    await consumer.ack(first);
+    expect(await scene.steps(9)).toEqual([]);
+    expect((await scene.steps(3)).at(-1)).toMatchObject({ code: 'consumer-stalled' });
+  });
+});
+
+describe('a retry loop', () => {
+  it.each([native, sqs, sqsFifo])('with a delay, in $name', async (protocol) => {
+    const { scene, consumer } = await open(protocol, 2);
+    let held = await take(consumer, 2);
+    const seen = await scene.steps(12, async () => {
+      await consumer.postpone!(held, LEASE_MS);
+      await scene.api.call('POST', 'test/clock', { advanceMs: LEASE_MS + 1_000 });
+      held = await take(consumer, 2);
+    });
+    expect(seen).toEqual([]);
+  });
+
+  it('that a delivery limit will end', async () => {
+    const { scene, consumer } = await open(serviceBus, 1, { settings: { maxDeliveryCount: 100 } });
+    let held = await take(consumer, 1);
+    const seen = await scene.steps(12, async () => {
+      await consumer.release(held);
+      held = await take(consumer, 1);
+    });
+    expect(seen).toEqual([]);
+  });
+});
+
+it('a batch that is read once an hour, from its second hour until it is overdue', async () => {
+  const { scene, client, consumer } = await open(sqs, 2);
+  await scene.step();
+  expect(await scene.step(HOUR_MS)).toMatchObject([{ code: 'no-consumer' }]);
+  for (let hour = 0; hour < 2; hour++) {
+    await consumer.ack(await take(consumer, 2));
+    await client.send(scene.name, bodies(2));
+    expect([...(await scene.steps(3)), ...(await scene.step(HOUR_MS))]).toEqual([]);
+  }
+  expect(await scene.step(HOUR_MS)).toMatchObject([{ code: 'no-consumer' }]);
+});
+
+it.each([
+  ['is shrinking', 1],
+  ['is steady', 5],
+  ['grows by no more than chance', 6],
+])('a backlog that %s', async (_, sent) => {
+  const { scene, client, consumer } = await open(native, 100);
+  const seen = await scene.steps(8, async () => {
+    await client.send(scene.name, bodies(sent));
+    await consumer.ack(await take(consumer, 5));
+  });
+  expect(seen).toEqual([]);
+});
+
+it('a rolling restart of consumers that each leave a message unfinished', async () => {
+  const { scene } = await open(amqp, 20);
+  let client = await scene.connect(amqp);
+  const seen = await scene.steps(8, async () => {
+    await client.close();
+    client = await scene.connect(amqp);
+    const consumer = await client.consume(scene.name, { prefetch: 2 });
+    await consumer.ack(await take(consumer, 1));
+  });
+  expect(seen).toEqual([]);
+});
+
+it("a lag that is only a transaction's marker", async () => {
+  const scene = newScene();
+  const client = await scene.connect(kafka);
+  await client.create(scene.name);
+  const transaction = await client.begin();
+  await transaction.send(scene.name, bodies(1));
+  await transaction.commit();
+  const consumer = await client.consume(scene.name, { group: scene.name });
+  await consumer.ack(await take(consumer, 1));
+  expect(await scene.api.get('kafka-group', scene.name)).toMatchObject({ stats: { lag: 1 } });
+  expect(await scene.steps(8)).toEqual([]);
+});
