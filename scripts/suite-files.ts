@@ -41,7 +41,7 @@ export const HEAVY = files([
   'process/connectors/{hosted,new,presented}-connector.mocked',
   'process/leftovers/leftovers',
   'process/package/{manual-examples,testing-entry}',
-  'system/browser/{console-messages,console-monitoring,console-resources,mqtt,partitions,read-and-send,schemas,service-bus,stories,trace-search,users}',
+  'system/browser/{console-messages,console-monitoring,console-resources,mqtt,partitions,problems,read-and-send,schemas,service-bus,stories,trace-search,users}',
   'system/clients/amqp/migration/{comparison,following,migration,obstacles}',
   'system/clients/amqp/{going-back,management-lists,metrics,rabbitmq,rabbitmqadmin,shovels}',
   'system/clients/amqp10/clients',

@@ -1,5 +1,6 @@
 // What a queue's leader can read of its consumers' progress. Nothing here crosses nodes. See docs/adr/0106.
 import type { ChannelName } from './channel-name.js';
+import type { DropReason } from './drop-reasons.js';
 import type { QueueSettings } from './queue-types.js';
 import type { NamedConsumer } from './waiting-types.js';
 
@@ -56,6 +57,8 @@ export interface QueueSample {
   readonly acknowledged: number;
   readonly deadLettered: number;
   readonly renewed: number;
+  /** A copy, which later drops do not change. Undefined until the first drop. */
+  readonly dropped: ReadonlyMap<DropReason, number> | undefined;
   /** A consumer is registered, or a receive waits. */
   readonly hasReceivers: boolean;
   readonly lastReceiveAt: number;

@@ -1,7 +1,9 @@
 // Every problem, with how it is judged, what it says and what to do. The codes are released. See docs/adr/0106.
+import type { DropReason } from '../../core/drop-reasons.js';
 import type { FactsByCode, Forecast, PartitionName, WatchedCode } from './findings.js';
 import { BlockedGroups } from './judges/blocked-groups.js';
 import { BlockedPartition } from './judges/blocked-partition.js';
+import { PartitionDrops, QueueDrops } from './judges/dropped-messages.js';
 import { PartitionFallingBehind, QueueFallingBehind } from './judges/falling-behind.js';
 import type { PartitionJudge, QueueJudge } from './judges/judge.js';
 import { RedeliveryLoop } from './judges/redelivery-loop.js';
@@ -39,6 +41,16 @@ const SET_ASIDE: Remedy = {
   action: 'move-message',
 };
 
+const DROP_ADVICE: Partial<Record<DropReason, string>> = {
+  expired: 'Add consumers, or raise the time to live.',
+  retention: 'Start or add consumers, or raise the retention.',
+  'log-retention': "Add members, or raise the topic's retention.",
+  overflow: 'The queue is full. Add consumers, raise its length limit, or give it a dead-letter queue.',
+  'queue-full': 'The queue is full, and refuses new messages. Add consumers, or raise its length limit.',
+  'delivery-limit': "Check the consumer's log, and give the queue a dead-letter queue.",
+  'dead-letter-unrouted': 'Bind a queue to its dead-letter exchange.',
+};
+
 /** The problems that each node judges by the progress between its samples. */
 export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code]> } = {
   'consumer-stalled': {
@@ -46,7 +58,7 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
     ofPartition: undefined,
     sentence: ({ cause, held, waiting }, { client, lasted }) =>
       cause === 'held'
-        ? `For ${lasted}, ${client} has settled none of the ${messages(held)} that it holds, with ${waiting} more waiting.`
+        ? `For ${lasted}, ${client} has held ${messages(held)} and settled none, with ${waiting} more waiting.`
         : `For ${lasted}, messages have come back and none was acknowledged, with ${held} in flight and ${waiting} more waiting. One is with ${client}.`,
     remedy: ({ cause }) =>
       cause === 'held'
@@ -99,6 +111,17 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
       return `Its consumers have been falling behind${where} for ${lasted}. ${pace}${forecast === undefined ? '' : ` ${warningOf(forecast)}`}`;
     },
     remedy: () => ({ advice: 'Add consumers or make them faster, or slow the senders down.' }),
+  },
+  'messages-dropped': {
+    ofQueue: QueueDrops,
+    ofPartition: PartitionDrops,
+    sentence: ({ place, reason, count }) =>
+      place === undefined
+        ? `It has just dropped ${messages(count)} for the reason '${reason}'.`
+        : `Before the group had finished them, ${count} records were deleted from ${partitionOf(place)}.`,
+    remedy: ({ reason }) => ({
+      advice: DROP_ADVICE[reason] ?? 'Turn on tracing, which says what has happened to each message.',
+    }),
   },
 };
 

@@ -1,5 +1,6 @@
 // What a node has found by comparing its samples. Findings cross nodes as JSON, so a released field must keep its meaning.
 import type { ChannelName } from '../../core/channel-name.js';
+import type { DropReason } from '../../core/drop-reasons.js';
 import type { NamedConsumer } from '../../core/waiting-types.js';
 import type { AssignedPartition } from '../../connectors/kit/resources/reader-samples.js';
 
@@ -40,6 +41,11 @@ export interface FactsByCode {
     readonly growthPerMinute: number;
     readonly consumedPerMinute: number;
     readonly forecast: Forecast | undefined;
+  };
+  'messages-dropped': BaseFacts & {
+    readonly place?: PartitionName | undefined;
+    readonly reason: DropReason;
+    readonly count: number;
   };
 }
 

@@ -14,7 +14,7 @@ export function problemListOf({ nodes, truncated, unreachableNodes }: Json<'Topo
   );
   return {
     problems: problems.sort((a, b) => Number(b.code in WATCHED) - Number(a.code in WATCHED)),
-    truncated,
+    truncated: truncated && nodes.every((node) => node.problems.length > 0),
     isComplete: unreachableNodes === 0,
   };
 }

@@ -97,7 +97,10 @@ export class ProblemMonitor {
   /** Forgets all samples. Readers have a sampler of their own, because their rounds may wait for other nodes. */
   clear(): void {
     const parts = this.#parts;
-    this.#samplers = [new QueueRounds(parts), new ReaderRounds(parts)].map((one) => new Sampler(one, parts));
+    const queues = new Sampler(new QueueRounds(parts), parts);
+    this.#samplers = [queues, new Sampler(new ReaderRounds(parts), parts)];
+    // Drops count from this first round on.
+    void queues.sample();
   }
 
   async ofCluster(): Promise<ClusterFindings> {

@@ -25,7 +25,7 @@ interface QueueRecord {
   readonly rhythm: Rhythm;
   readonly patience: Patience;
   before: QueueMoment['before'] & Pick<QueueSample, 'lastReceiveAt'>;
-  /** Undefined while the queue is empty. */
+  /** Undefined while the queue `isQuiet`. */
   judges: readonly (readonly [WatchedCode, QueueJudge<FactsByCode[WatchedCode]>])[] | undefined;
 }
 
@@ -48,10 +48,13 @@ export class QueueRounds implements Rounds {
       for (const name of partition.channelNames('queue')) {
         if (slice.isSpent()) await slice.next();
         const queue = partition.sampleQueue(name);
-        if (queue === undefined || queue.ready + queue.delivered + queue.inFlight === 0) continue;
+        if (queue === undefined || (isQuiet(queue) && queue.delivered === 0)) continue;
         const id = partition.idOf('queue', name);
         const known = earlier?.get(name);
         const record = known !== undefined && known.id === id ? known : this.#newRecord(id, queue, now);
+        // What was dropped before a partition's first round may be long ago, or before a reset.
+        if (record !== known && earlier !== undefined)
+          record.before = { ...record.before, dropped: undefined };
         records.set(name, record);
         findings.push(...judgeQueue(record, queue, now));
         if (queue.ready > 0 && record.rhythm.isResting(now)) resting.push(queueKey(name));
@@ -82,11 +85,11 @@ export class QueueRounds implements Rounds {
 function judgeQueue(record: QueueRecord, queue: QueueSample, now: number): readonly Finding[] {
   const { groupTerm, before, patience } = record;
   if (groupTerm === undefined) return [];
-  const { channel, ready, inFlight, hasReceivers, delivered, lastReceiveAt } = queue;
+  const { channel, inFlight, hasReceivers, delivered, lastReceiveAt } = queue;
   record.before = countersOf(queue);
   const wasRead = delivered !== before.delivered || lastReceiveAt !== before.lastReceiveAt;
   record.rhythm.note(hasReceivers || inFlight > 0 || wasRead, now);
-  const isEmpty = ready + inFlight === 0;
+  const isEmpty = isQuiet(queue);
   const judges = record.judges ?? (isEmpty ? [] : newJudges());
   record.judges = isEmpty ? undefined : judges;
   const moment = { now, queue, before, patience, groupTerm };
@@ -94,7 +97,20 @@ function judgeQueue(record: QueueRecord, queue: QueueSample, now: number): reado
   for (const [code, judge] of judges)
     for (const facts of judge.judge(moment))
       findings.push({ code, subject: queueKey(channel), source: { kind: 'queue', channel }, facts });
-  return worstOf(findings);
+  return worstOf(findings.filter((one) => !isExplained(one, findings)));
+}
+
+/** A consumer that is stalled on one message needs no mention of its own if that message blocks a group. */
+function isExplained({ facts }: Finding, all: readonly Finding[]): boolean {
+  if (!('held' in facts) || facts.held > 1) return false;
+  return all.some(
+    ({ code, facts: other }) => code === 'group-blocked' && other.connection === facts.connection,
+  );
+}
+
+/** There is nothing to judge in a queue without messages that has never dropped one. */
+function isQuiet({ ready, inFlight, dropped }: QueueSample): boolean {
+  return ready + inFlight === 0 && dropped === undefined;
 }
 
 function newJudges(): NonNullable<QueueRecord['judges']> {
@@ -105,6 +121,6 @@ function newJudges(): NonNullable<QueueRecord['judges']> {
 }
 
 function countersOf(queue: QueueSample): QueueRecord['before'] {
-  const { delivered, acknowledged, deadLettered, renewed, lastReceiveAt } = queue;
-  return { delivered, acknowledged, deadLettered, renewed, lastReceiveAt };
+  const { delivered, acknowledged, deadLettered, renewed, dropped, lastReceiveAt } = queue;
+  return { delivered, acknowledged, deadLettered, renewed, dropped, lastReceiveAt };
 }

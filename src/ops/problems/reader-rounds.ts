@@ -48,6 +48,7 @@ export class ReaderRounds implements Rounds {
     const findings: Finding[] = [];
     const resting: string[] = [];
     for (const reader of readers) {
+      if (this.#slice.isSpent()) await this.#slice.next();
       const key = readerKey(reader);
       const { memberCount, lastCommitAt } = reader;
       const record = earlier.get(key) ?? { rhythm: new Rhythm(now), lastCommitAt, partitions: new Map() };

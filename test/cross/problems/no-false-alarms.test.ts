@@ -85,7 +85,7 @@ describe('a retry loop', () => {
     let held = await take(consumer, 2);
     const seen = await scene.steps(12, async () => {
       await consumer.postpone!(held, LEASE_MS);
-      await scene.api.call('POST', 'test/clock', { advanceMs: LEASE_MS + 1_000 });
+      await scene.jump(LEASE_MS + 1_000);
       held = await take(consumer, 2);
     });
     expect(seen).toEqual([]);
@@ -125,6 +125,14 @@ it.each([
     await consumer.ack(await take(consumer, 5));
   });
   expect(seen).toEqual([]);
+});
+
+it('a rejection, a purge, and a time to live in a queue that nobody works on', async () => {
+  const { scene, client, consumer } = await open(amqp, 3);
+  await consumer.reject!(await take(consumer, 1));
+  await scene.api.call('POST', `queues/${amqp.channelOf(scene.name)}/purge`, {});
+  await client.send(scene.name, bodies(2, { ttlMs: 1_000 }));
+  expect(await scene.steps(2)).toEqual([]);
 });
 
 it('a rolling restart of consumers that each leave a message unfinished', async () => {

@@ -29,7 +29,9 @@ it('shows a problem in the command, the topology, the details and the metric, un
     problems: [{ code: 'consumer-stalled', waiting: 2 }],
     isComplete: true,
   });
-  expect((await runCli(server, ['topology', name])).out).toMatch(/! For .* has settled none/);
+  expect((await runCli(server, ['topology', name])).out).toMatch(
+    /! For .* has held 1 message and settled none/,
+  );
   expect(await api.get(resource.kind, resource.id!)).toMatchObject({
     problems: [{ code: 'consumer-stalled' }],
   });
@@ -51,6 +53,16 @@ it('lists a stalled consumer before queues without one, and says that the list i
     problems: [{ code: 'consumer-stalled' }, { code: 'no-consumer', advice: expect.any(String) }],
     truncated: true,
   });
+});
+
+it('does not show the drops from before a reset', async () => {
+  const scene = newScene();
+  const client = await scene.connect(amqp);
+  await client.channel.assertQueue(scene.name, { arguments: { 'x-max-length': 1 } });
+  await client.send(scene.name, bodies(2));
+  expect((await scene.step())[0]).toMatchObject({ code: 'messages-dropped' });
+  await scene.api.call('POST', 'test/reset', { keepResources: true });
+  expect(await scene.step()).toEqual([]);
 });
 
 describe('a growing backlog says when it will reach', () => {

@@ -63,9 +63,10 @@ export function useScenes(config: ConfigOverrides = {}) {
     const port = (listener: string): number => server().address(listener).port;
     const problems = async (): Promise<readonly Problem[]> =>
       (await api.call<Json<'ProblemList'>>('GET', `problems?search=${name}`)).problems;
+    const jump = (advanceMs: number) => api.call('POST', 'test/clock', { advanceMs });
     /** Moves the clock, and returns the problems of the sample that follows. */
     const step = async (advanceMs = STEP_MS): Promise<readonly Problem[]> => {
-      await api.call('POST', 'test/clock', { advanceMs });
+      await jump(advanceMs);
       return problems();
     };
     return {
@@ -73,6 +74,7 @@ export function useScenes(config: ConfigOverrides = {}) {
       name,
       server: server(),
       problems,
+      jump,
       step,
       /** Acts before each step, and returns the problems of all of them. */
       async steps(count: number, act?: () => Promise<unknown>): Promise<Problem[]> {

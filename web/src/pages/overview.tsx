@@ -128,7 +128,7 @@ function ProblemItem({ problem }: { readonly problem: ProblemList['problems'][nu
         {link === undefined ? <b>{nameOf(resource)}</b> : <a href={link}>{nameOf(resource)}</a>}
         <p class="muted">{message}</p>
         <p class="muted">
-          <ProblemAdvice problem={problem} resourceLink={link} />
+          <ProblemAdvice problem={problem} resource={resource} />
         </p>
       </div>
     </li>

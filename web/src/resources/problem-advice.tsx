@@ -1,15 +1,18 @@
 import type { Problem } from '../api/types.js';
 import { linkTo } from '../lib/route.js';
 
-const TITLES = { 'move-message': 'Open its messages', 'reset-offsets': 'Open its offsets' };
+const PLACES = {
+  'move-message': { title: 'Open its messages', tab: 'messages' },
+  'reset-offsets': { title: 'Open its offsets', tab: '' },
+};
 
-/** What to do about a problem, with a link to the page where it can be done. The resource's own page gives no `resourceLink`. */
+/** What to do about a problem, with a link to the page where it can be done. The resource's own page gives no `resource`. */
 export function ProblemAdvice({
   problem: { advice, action, connection },
-  resourceLink,
+  resource,
 }: {
   readonly problem: Problem;
-  readonly resourceLink: string | undefined;
+  readonly resource: { readonly kind: string; readonly id?: string | undefined } | undefined;
 }) {
   if (action === 'close-connection')
     return (
@@ -19,7 +22,10 @@ export function ProblemAdvice({
     );
   return (
     <>
-      {advice} {action && resourceLink !== undefined && <a href={resourceLink}>{TITLES[action]}</a>}
+      {advice}{' '}
+      {action && resource?.id !== undefined && (
+        <a href={linkTo(resource.kind, resource.id, { tab: PLACES[action].tab })}>{PLACES[action].title}</a>
+      )}
     </>
   );
 }

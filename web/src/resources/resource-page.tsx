@@ -89,7 +89,7 @@ export function ResourcePage(props: {
             </PageHeader>
             {resource.problems.map((problem, index) => (
               <Alert key={index}>
-                {problem.message} <ProblemAdvice problem={problem} resourceLink={undefined} />
+                {problem.message} <ProblemAdvice problem={problem} resource={undefined} />
               </Alert>
             ))}
             <Views resource={resource} fields={kind.fields} params={params} revision={revision} />

@@ -42,7 +42,7 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: 'Consumers make too little progress: {{ $labels.code }}.'
+          summary: 'A queue or a consumer group has the problem {{ $labels.code }}.'
           description: >-
             Run `polymq problems`, or open the console's front page. Both name the queue or group, the client, and what to do.
 

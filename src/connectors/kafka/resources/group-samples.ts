@@ -22,7 +22,9 @@ export async function sampleGroups({ groups, partitioned }: Shared, broker: Brok
     for (const groupId of storedGroupIds(registry)) {
       if (slice.isSpent()) await slice.next();
       try {
-        samples.push(await sampleOf(broker, registry, groupId, await groups.describe({ groupId })));
+        const hasMembers = storedGroup(registry, groupId).members.length > 0;
+        const group = hasMembers ? await groups.describe({ groupId }) : undefined;
+        samples.push(await sampleOf(broker, registry, groupId, group));
       } catch (caught) {
         if (!(caught instanceof BrokerError || caught instanceof KafkaError)) throw caught;
       }

@@ -33,6 +33,7 @@ export class LiveQueueSample implements QueueSample {
   readonly acknowledged: number;
   readonly deadLettered: number;
   readonly renewed: number;
+  readonly dropped: QueueSample['dropped'];
   readonly hasReceivers: boolean;
   readonly lastReceiveAt: number;
   holdings: readonly Holding[] = NONE;
@@ -54,6 +55,7 @@ export class LiveQueueSample implements QueueSample {
     this.acknowledged = queue.acknowledged;
     this.deadLettered = queue.deadLettered;
     this.renewed = queue.renewed;
+    this.dropped = queue.dropped && new Map(queue.dropped);
     this.hasReceivers = queue.consumers.length + queue.waiters.size + (queue.locks?.acquirers.size ?? 0) > 0;
     this.lastReceiveAt = queue.lastReceiveAt;
     if (this.inFlight + (queue.locks?.held.size ?? 0) === 0) return;

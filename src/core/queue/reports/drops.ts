@@ -9,7 +9,14 @@ import { BULK_EVENTS_MAX, idIn, isReporting, placeOf } from './reporting.js';
 
 /** Counts messages of a queue that are traced elsewhere. A queue that holds the broker's own state counts nothing. */
 export function countDrops(core: CoreContext, queue: Queue, reason: DropReason, count = 1): void {
-  if (core.leadership.held && placeOf(core, queue) !== undefined) core.events.countDrops(reason, count);
+  if (!core.leadership.held || placeOf(core, queue) === undefined) return;
+  countInQueue(queue, reason, count);
+  core.events.countDrops(reason, count);
+}
+
+function countInQueue({ groupedQueue }: Queue, reason: DropReason, count: number): void {
+  const dropped = (groupedQueue.dropped ??= new Map<DropReason, number>());
+  dropped.set(reason, (dropped.get(reason) ?? 0) + count);
 }
 
 /** Counts and traces a message that is discarded from its queue. Call it while the slot is in use. */
@@ -21,6 +28,7 @@ export function reportDrop(
 ): void {
   const place = placeOf(core, queue);
   if (place === undefined || !core.leadership.held) return;
+  countInQueue(queue, reason, 1);
   core.events.drop(reason, () => ({
     at: core.clock.now(),
     resource: place.resource,

@@ -2,6 +2,7 @@ import { LinkedList } from '../../../base/linked-list.js';
 import { LinkedMap } from '../../../base/linked-map.js';
 import { NumberMap } from '../../../base/number-map.js';
 import type { ChannelName } from '../../channel-name.js';
+import type { DropReason } from '../../drop-reasons.js';
 import type { ConsumerState, Rotation } from '../dispatch/consumer-rotation.js';
 import type { Receivers } from '../dispatch/receivers.js';
 import type { Waiter } from '../dispatch/waits.js';
@@ -339,6 +340,8 @@ export class GroupedQueue extends MeteredChannel {
   deadLettered = 0;
   /** Extensions of leases, by which a long job differs from a stalled one. */
   renewed = 0;
+  /** Undefined until its first drop. */
+  dropped: Map<DropReason, number> | undefined;
 
   constructor(
     id: number,

@@ -41,7 +41,7 @@ export interface QueueMoment {
   readonly now: number;
   readonly queue: QueueSample;
   /** The counters of the sample before. */
-  readonly before: Pick<QueueSample, 'delivered' | 'acknowledged' | 'deadLettered' | 'renewed'>;
+  readonly before: Pick<QueueSample, 'delivered' | 'acknowledged' | 'deadLettered' | 'renewed' | 'dropped'>;
   readonly patience: Patience;
   readonly groupTerm: string;
 }
