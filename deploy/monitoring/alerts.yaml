@@ -40,9 +40,9 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: 'A queue or a consumer group has the problem {{ $labels.code }}.'
+          summary: 'The broker has found the problem {{ $labels.code }}.'
           description: >-
-            Run `polymq problems`, or open the console's front page. Both name the queue or group, the client, and what to do.
+            Run `polymq problems`, or open the console's front page. Both name the resource, the client, and what to do.
 
   - name: polymq-store
     rules:

@@ -76,6 +76,8 @@ export function createApiPort(parts: ApiPortParts): { server: ApiServer; stop: (
     open,
     protocols,
     partitions: sources.partitions,
+    takeRefusals: () => security.takeRefusals(),
+    resourceAlarm: () => sources.stats().resourceAlarm,
     connectors: parts.running,
     routes: parts.routes,
     bus: parts.bus,

@@ -5,8 +5,9 @@ import { BlockedGroups } from './judges/blocked-groups.js';
 import { BlockedPartition } from './judges/blocked-partition.js';
 import { PartitionDrops, QueueDrops } from './judges/dropped-messages.js';
 import { PartitionFallingBehind, QueueFallingBehind } from './judges/falling-behind.js';
-import type { PartitionJudge, QueueJudge } from './judges/judge.js';
+import type { NodeJudge, PartitionJudge, QueueJudge } from './judges/judge.js';
 import { RedeliveryLoop } from './judges/redelivery-loop.js';
+import { RefusedSenders } from './judges/refused-senders.js';
 import { StalledConsumers } from './judges/stalled-consumers.js';
 import { formatSpan, messages } from './words.js';
 
@@ -24,9 +25,10 @@ export interface Wording {
 }
 
 interface Watched<Facts> {
-  /** Undefined if it has no meaning for a queue, or for a reader of partitions. */
-  readonly ofQueue: (new () => QueueJudge<Facts>) | undefined;
-  readonly ofPartition: (new () => PartitionJudge<Facts>) | undefined;
+  /** Its judges: for each queue, for each partition of each reader, and for each node. */
+  readonly ofQueue?: new () => QueueJudge<Facts>;
+  readonly ofPartition?: new () => PartitionJudge<Facts>;
+  readonly ofNode?: new () => NodeJudge<Facts>;
   sentence(facts: Facts, wording: Wording): string;
   remedy(facts: Facts): Remedy;
 }
@@ -51,11 +53,18 @@ const DROP_ADVICE: Partial<Record<DropReason, string>> = {
   'dead-letter-unrouted': 'Bind a queue to its dead-letter exchange.',
 };
 
+const RAISE_QUOTA = "Raise the user's quota, or make its clients use less.";
+const REFUSAL_ADVICE = {
+  right: 'Give the user that right, or stop its client. The audit log has its address.',
+  'quota-slows': RAISE_QUOTA,
+  'quota-refuses': RAISE_QUOTA,
+  alarm: 'Drain or purge the longest queues, or give the broker more disk or memory.',
+};
+
 /** The problems that each node judges by the progress between its samples. */
 export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code]> } = {
   'consumer-stalled': {
     ofQueue: StalledConsumers,
-    ofPartition: undefined,
     sentence: ({ cause, held, waiting }, { client, lasted }) =>
       cause === 'held'
         ? `For ${lasted}, ${client} has held ${messages(held)} and settled none, with ${waiting} more waiting.`
@@ -70,7 +79,6 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
   },
   'group-blocked': {
     ofQueue: BlockedGroups,
-    ofPartition: undefined,
     sentence({ cause, groupTerm, group = '', messageId, deliveries, waiting }, { client, lasted }) {
       const why = {
         held: `${client} holds ${nameOf(messageId)}`,
@@ -82,7 +90,6 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
     remedy: ({ cause }) => (cause === 'failing' ? SET_ASIDE : CLOSE),
   },
   'partition-blocked': {
-    ofQueue: undefined,
     ofPartition: BlockedPartition,
     sentence(facts, { lasted }) {
       const { member, offset, isHeld, waiting } = facts;
@@ -97,7 +104,6 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
   },
   'redelivery-loop': {
     ofQueue: RedeliveryLoop,
-    ofPartition: undefined,
     sentence: ({ messageId, deliveries }, { client }) =>
       `No delivery limit will stop ${nameOf(messageId)}, which keeps coming back. It has been delivered ${deliveries} times, last to ${client}.`,
     remedy: () => SET_ASIDE,
@@ -122,6 +128,19 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
     remedy: ({ reason }) => ({
       advice: DROP_ADVICE[reason] ?? 'Turn on tracing, which says what has happened to each message.',
     }),
+  },
+  'senders-refused': {
+    ofNode: RefusedSenders,
+    sentence({ cause, user, detail }, { lasted }) {
+      const what = {
+        right: `sends to '${detail}' have been refused for lack of the right to write, last those of '${user}'`,
+        'quota-slows': `the user '${user}' has been slowed by the quota of ${detail}`,
+        'quota-refuses': `the user '${user}' has been refused by the quota of ${detail}`,
+        alarm: `a resource alarm has refused or held all senders: ${detail}`,
+      };
+      return `For ${lasted}, ${what[cause]}.`;
+    },
+    remedy: ({ cause }) => ({ advice: REFUSAL_ADVICE[cause] }),
   },
 };
 

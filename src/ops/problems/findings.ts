@@ -3,14 +3,19 @@ import type { ChannelName } from '../../core/channel-name.js';
 import type { DropReason } from '../../core/drop-reasons.js';
 import type { NamedConsumer } from '../../core/waiting-types.js';
 import type { AssignedPartition } from '../../connectors/kit/resources/reader-samples.js';
+import type { Refusal } from '../security/recent-refusals.js';
 
-export interface BaseFacts extends NamedConsumer {
+interface BaseFacts extends NamedConsumer {
   /** When the node first saw it, in message time. It may have begun earlier. */
   readonly since: number;
-  /** The messages that are held up. */
-  readonly waiting: number;
+  readonly waiting?: number;
   readonly messageId?: string | undefined;
   readonly group?: string | undefined;
+}
+
+interface BacklogFacts extends BaseFacts {
+  /** The messages that are held up. */
+  readonly waiting: number;
 }
 
 export type PartitionName = Pick<AssignedPartition, 'topic' | 'partition'>;
@@ -25,35 +30,36 @@ export interface Forecast {
 /** The facts of each problem that is judged by progress. */
 export interface FactsByCode {
   /** `held`: it keeps its deliveries. `failing`: it takes them, and they come back. */
-  'consumer-stalled': BaseFacts & { readonly cause: 'held' | 'failing'; readonly held: number };
+  'consumer-stalled': BacklogFacts & { readonly cause: 'held' | 'failing'; readonly held: number };
   /** `locked`: the holder of the group's lock takes no message. */
-  'group-blocked': BaseFacts & {
+  'group-blocked': BacklogFacts & {
     readonly cause: 'held' | 'failing' | 'locked';
     readonly groupTerm: string;
     readonly deliveries: number;
   };
-  'partition-blocked': BaseFacts &
+  'partition-blocked': BacklogFacts &
     PartitionName &
     Pick<AssignedPartition, 'offset' | 'member'> & { readonly isHeld: boolean };
-  'redelivery-loop': BaseFacts & { readonly deliveries: number };
-  'falling-behind': BaseFacts & {
+  'redelivery-loop': BacklogFacts & { readonly deliveries: number };
+  'falling-behind': BacklogFacts & {
     readonly place?: PartitionName | undefined;
     readonly growthPerMinute: number;
     readonly consumedPerMinute: number;
     readonly forecast: Forecast | undefined;
   };
-  'messages-dropped': BaseFacts & {
+  'messages-dropped': BacklogFacts & {
     readonly place?: PartitionName | undefined;
     readonly reason: DropReason;
     readonly count: number;
   };
+  'senders-refused': BaseFacts & Refusal;
 }
 
 export type WatchedCode = keyof FactsByCode;
 
 export interface Finding<Code extends WatchedCode = WatchedCode> {
   readonly code: Code;
-  /** See `queueKey` and `readerKey`. */
+  /** See `queueKey`, `readerKey` and `BROKER_KEY`. */
   readonly subject: string;
   /** Whoever is shown the finding must be allowed to read this. */
   readonly source: { readonly kind: 'queue' | 'log'; readonly channel: ChannelName };
@@ -65,6 +71,9 @@ export interface Findings {
   /** The subjects whose consumers come at intervals, and are not overdue. */
   readonly resting: readonly string[];
 }
+
+/** The subject of the findings that belong to no resource. Only administrators see them. */
+export const BROKER_KEY = 'broker';
 
 export function queueKey(channel: ChannelName): string {
   return `queue:${channel}`;

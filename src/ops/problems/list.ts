@@ -1,11 +1,14 @@
 import type { Json } from '../api/responses/json.js';
 import { WATCHED } from './codes.js';
 
+const BROKER = { kind: 'broker', type: 'Broker', name: 'senders' };
+
 /**
- * The problems of a topology's nodes, with those that are judged by progress first. A leader of 0.7.0 sends no `unreachableNodes`, and none
+ * The problems of a topology, with those that are judged by progress first. A leader of 0.7.0 sends no `unreachableNodes`, and none
  * of those problems.
  */
-export function problemListOf({ nodes, truncated, unreachableNodes }: Json<'Topology'>): Json<'ProblemList'> {
+export function problemListOf(topology: Json<'Topology'>): Json<'ProblemList'> {
+  const { nodes, truncated, unreachableNodes, brokerProblems = [] } = topology;
   const problems = nodes.flatMap(({ kind, resourceId, type, name, channel, missing, problems: found }) =>
     found.map((problem) => ({
       resource: { kind, id: missing === true ? undefined : resourceId, type, name, channel },
@@ -13,7 +16,10 @@ export function problemListOf({ nodes, truncated, unreachableNodes }: Json<'Topo
     })),
   );
   return {
-    problems: problems.sort((a, b) => Number(b.code in WATCHED) - Number(a.code in WATCHED)),
+    problems: [
+      ...brokerProblems.map((problem) => ({ resource: BROKER, ...problem })),
+      ...problems.sort((a, b) => Number(b.code in WATCHED) - Number(a.code in WATCHED)),
+    ],
     truncated: truncated && nodes.every((node) => node.problems.length > 0),
     isComplete: unreachableNodes === 0,
   };

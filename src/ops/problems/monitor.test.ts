@@ -18,8 +18,9 @@ it('keeps what it knows of the other nodes, and counts one of 0.7.0 as unreachab
     },
   };
   const parts = { partitions: () => [], connectors: [], events: new MessageEvents(), log: silentLog };
+  const senders = { takeRefusals: () => [], resourceAlarm: () => undefined };
   const broker = {} as MonitorParts['broker'];
-  const monitor = new ProblemMonitor({ ...parts, broker, clock: new ManualClock() }, bus);
+  const monitor = new ProblemMonitor({ ...parts, ...senders, broker, clock: new ManualClock() }, bus);
   expect(await monitor.ofCluster()).toMatchObject({ findings: [findings[0]], unreachableNodes: 1 });
 });
 

@@ -6,6 +6,7 @@ import type { NodeBus } from '../../core/ports/node-bus.js';
 import { PROBLEMS } from '../services.js';
 import { WATCHED_CODES } from './codes.js';
 import type { Findings } from './findings.js';
+import { NodeRounds, type NodeRoundParts } from './node-rounds.js';
 import { QueueRounds, type QueueRoundParts } from './queue-rounds.js';
 import { ReaderRounds, type ReaderRoundParts } from './reader-rounds.js';
 import type { Rounds } from './rounds.js';
@@ -15,7 +16,7 @@ export const INTERVAL_MS = 10_000;
 const ITEMS_PER_ANSWER_MAX = 10_000;
 const NOTHING_FOUND: Findings = { findings: [], resting: [] };
 
-export interface MonitorParts extends QueueRoundParts, ReaderRoundParts {
+export interface MonitorParts extends QueueRoundParts, ReaderRoundParts, NodeRoundParts {
   /** Message time. */
   readonly clock: Clock;
   readonly log: Log;
@@ -98,7 +99,11 @@ export class ProblemMonitor {
   clear(): void {
     const parts = this.#parts;
     const queues = new Sampler(new QueueRounds(parts), parts);
-    this.#samplers = [queues, new Sampler(new ReaderRounds(parts), parts)];
+    this.#samplers = [
+      queues,
+      new Sampler(new ReaderRounds(parts), parts),
+      new Sampler(new NodeRounds(parts), parts),
+    ];
     // Drops count from this first round on.
     void queues.sample();
   }
@@ -118,7 +123,7 @@ export class ProblemMonitor {
     const { findings } = await this.#own();
     return {
       name: 'polymq_problems',
-      help: "Number of problems with the progress of this node's queues and consumer groups, by code.",
+      help: 'Number of problems that this node has found with its queues, consumer groups and senders, by code.',
       type: 'gauge',
       samples: WATCHED_CODES.map((code) => ({
         labels: { code },

@@ -14,7 +14,7 @@ export function worstOf(findings: readonly Finding[]): readonly Finding[] {
   if (findings.length <= FINDINGS_PER_CODE_MAX) return findings;
   const counts = new Map<string, number>();
   return findings
-    .toSorted((a, b) => b.facts.waiting - a.facts.waiting)
+    .toSorted((a, b) => (b.facts.waiting ?? 0) - (a.facts.waiting ?? 0))
     .filter(({ code }) => {
       const count = (counts.get(code) ?? 0) + 1;
       counts.set(code, count);

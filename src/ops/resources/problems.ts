@@ -1,8 +1,9 @@
 import { inSlices } from '../../base/slices.js';
+import { isAdministrator } from '../../connectors/kit/access/administrator.js';
 import type { Json } from '../api/responses/json.js';
 import { STANDING, type StandingCode } from '../problems/codes.js';
 import { describeFinding } from '../problems/describe.js';
-import { queueKey, readerKey, type Finding } from '../problems/findings.js';
+import { BROKER_KEY, queueKey, readerKey, type Finding } from '../problems/findings.js';
 import type { ClusterFindings } from '../problems/monitor.js';
 import { messages } from '../problems/words.js';
 import type { Graph, GraphNode } from './graph.js';
@@ -88,6 +89,13 @@ export class Problems {
         .flatMap((finding) => describeFinding(finding, client, parts.clock.now()) ?? []),
       ...standing.filter(({ code }) => code !== 'no-consumer' || !isResting),
     ];
+  }
+
+  /** Those that belong to no resource. They name users, so they are for administrators. */
+  ofBroker(): readonly Problem[] {
+    const { client, parts } = this.#view;
+    const findings = isAdministrator(client) ? this.#findings.get(BROKER_KEY) : undefined;
+    return findings?.flatMap((finding) => describeFinding(finding, client, parts.clock.now()) ?? []) ?? [];
   }
 
   #subjectsOf({ resource }: GraphNode): readonly string[] {

@@ -62,6 +62,7 @@ export async function topologyOf(view: ResourceView, query: TopologyQuery): Prom
     edges,
     total: selection.total,
     truncated: selection.total > query.max || edgeCount > EDGES_MAX,
+    brokerProblems: problems.ofBroker(),
     unreachableNodes: problems.unreachableNodes,
   };
 }

@@ -18,6 +18,8 @@ describe('quotas', () => {
     expect([charge(10, 1000), charge(1, 10), charge(1, 490)]).toEqual([0, 100, 500]);
     expect(quotas.of('b')?.charge({ messages: 10, bytes: 0 })).toBe(0);
     expect(warn.mock.calls).toEqual([[expect.any(String), { user: 'a', action: 'slowed' }]]);
+    const detail = '10 messages and 1000 bytes a second';
+    expect(quotas.refusals.take()).toEqual([{ cause: 'quota-slows', user: 'a', detail }]);
     clock.advance(3_600_000);
     expect([charge(11, 0), charge(1e6, 0)]).toEqual([100, 60_000]);
   });

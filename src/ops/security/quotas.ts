@@ -13,6 +13,7 @@ import {
 import type { Broker } from '../../core/broker-api.js';
 import { hasQuotas, type QuotasConfig } from '../config/quotas.js';
 import { ByteRateTable, type ByteLimit } from './byte-rates.js';
+import { RecentRefusals } from './recent-refusals.js';
 
 /** A user who has been idle may send this much time's worth at once. */
 const BURST_MS = 1_000;
@@ -57,6 +58,7 @@ class Usage {
 /** Counts each user's connections and sends on this node. */
 export class UserQuotas implements Quotas {
   readonly actions: Record<QuotaAction, number> = { slowed: 0, refused_send: 0, refused_connection: 0 };
+  readonly refusals = new RecentRefusals();
   readonly #defaults: QuotasConfig;
   readonly #own: ReadonlyMap<string, QuotasConfig['users'][number]>;
   readonly #clock: Clock;
@@ -145,13 +147,13 @@ export class UserQuotas implements Quotas {
       charge: (sent) => {
         this.#count(user, current(), sent);
         const waitMs = this.#waitMs(user, limits);
-        if (waitMs > 0) this.#report('slowed', user);
+        if (waitMs > 0) this.#report('slowed', user, `${ratesOf(limits)} a second`);
         return waitMs;
       },
       pace: (sent) => this.#pace(user, current(), sent),
       admit: (sent) => {
         if (this.#waitMs(user, current()) <= REQUEST_WAIT_MS_MAX) return this.#pace(user, limits, sent);
-        this.#report('refused_send', user);
+        this.#report('refused_send', user, `${ratesOf(limits)} a second`);
         throw new QuotaExceeded(
           `The user '${user}' is over the quota of ${ratesOf(limits)} a second. Try again later`,
         );
@@ -165,7 +167,7 @@ export class UserQuotas implements Quotas {
     if (sockets.has(socket)) return;
     const isReplacing = replaced !== undefined && sockets.has(replaced);
     if (sockets.size - Number(isReplacing) >= max) {
-      this.#report('refused_connection', user);
+      this.#report('refused_connection', user, `${max} connections`);
       throw new QuotaExceeded(`The user '${user}' has reached the quota on connections, which is ${max}`);
     }
     this.#sockets.set(user, sockets.add(socket));
@@ -188,7 +190,7 @@ export class UserQuotas implements Quotas {
     const waitMs = this.#waitMs(user, limits);
     this.#count(user, limits, sent);
     if (waitMs === 0) return undefined;
-    this.#report('slowed', user);
+    this.#report('slowed', user, `${ratesOf(limits)} a second`);
     return new Promise((resolve) => this.#clock.after(waitMs, resolve));
   }
 
@@ -206,7 +208,8 @@ export class UserQuotas implements Quotas {
       this.#bytes.add(account, bytesPerSecond, sent.bytes, now);
   }
 
-  #report(action: QuotaAction, user: string): void {
+  #report(action: QuotaAction, user: string, limit: string): void {
+    this.refusals.note({ cause: action === 'slowed' ? 'quota-slows' : 'quota-refuses', user, detail: limit });
     this.actions[action]++;
     const now = this.#clock.now();
     if (now >= this.#logged.until) this.#logged = { until: now + LOG_INTERVAL_MS, keys: new Set() };

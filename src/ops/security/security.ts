@@ -28,6 +28,7 @@ import { LOCAL_PLACEMENT, type Placement } from '../../core/ports/placement.js';
 import { OwnedRegistry } from '../../core/registry/owned-registry.js';
 import type { RegistryEntry } from '../../core/registry/types.js';
 import { Attempts } from './attempts.js';
+import { RecentRefusals, type Refusal } from './recent-refusals.js';
 import { AuditLog } from './audit.js';
 import { warnOfSharedAccess } from './exposure.js';
 import { requirePlainNames } from './groups.js';
@@ -152,6 +153,7 @@ export class Security {
   /** Undefined unless users are declared. */
   readonly users: Directory | undefined;
   readonly provider: OidcProvider | undefined;
+  readonly #refusals = new RecentRefusals();
   readonly #quotas: UserQuotas | undefined;
   readonly #verifier: TokenVerifier | undefined;
   readonly #lists: CredentialLists;
@@ -248,7 +250,8 @@ export class Security {
     const fileSetting =
       this.#authorization.policyData === '' ? 'AUTHORIZATION_FILE_PATH' : 'AUTHORIZATION_POLICY_DATA';
     const observer: AccessObserver = {
-      refused: ({ message, clientId, action, requirement: { channel } }, origin) => {
+      refused: ({ message, clientId, action, requirement: { channel, access } }, origin) => {
+        if (access === 'write') this.#refusals.note({ cause: 'right', user: clientId, detail: channel });
         if (policy !== undefined)
           this.#logRefusal(this.#policy === undefined ? 'AUTHENTICATION_USERS' : fileSetting, message);
         this.audit.record('denied', clientId, origin, `${action} ${channel}`);
@@ -316,6 +319,11 @@ export class Security {
   #applyPolicy(): void {
     const policy = this.#wholePolicy();
     if (policy !== undefined) this.#gate?.replace(policy);
+  }
+
+  /** The senders that a right or a quota has stopped since the last call. */
+  takeRefusals(): Refusal[] {
+    return [...this.#refusals.take(), ...(this.#quotas?.refusals.take() ?? [])];
   }
 
   stats(): SecurityStats {

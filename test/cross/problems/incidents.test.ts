@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { CONNECTORS } from '../../../src/app/connector-list.js';
 import type { Json } from '../../../src/ops/api/responses/json.js';
 import { WATCHED_CODES } from '../../../src/ops/problems/codes.js';
-import { INCIDENTS } from './incidents.js';
+import { INCIDENTS, SETTINGS } from './incidents.js';
 import { useScenes } from './scene.js';
 
-const newScene = useScenes();
+const newPlainScene = useScenes();
 
 it('has an incident or a reason for each problem and each connector', () => {
   const connectors = CONNECTORS.map(({ name }) => name).sort();
@@ -15,6 +15,7 @@ it('has an incident or a reason for each problem and each connector', () => {
 });
 
 describe.each(WATCHED_CODES)('%s', (code) => {
+  const newScene = SETTINGS[code] === undefined ? newPlainScene : useScenes(SETTINGS[code]);
   const causes = Object.entries(INCIDENTS[code]).flatMap(([connector, cell]) =>
     typeof cell === 'string'
       ? []

@@ -1,6 +1,7 @@
 /* How a real client of each connector causes each problem, or why it cannot. */
 import { expect } from 'vitest';
 import type { CONNECTORS } from '../../../src/app/connector-list.js';
+import type { ConfigOverrides } from '../../../src/app/index.js';
 import type { WatchedCode } from '../../../src/ops/problems/findings.js';
 import { amqp } from '../../rig/clients/amqp.js';
 import { amqp10 } from '../../rig/clients/amqp10.js';
@@ -297,6 +298,38 @@ const overtaken: Cause = async (scene) => {
   );
 };
 
+function refused(protocol: Protocol, kind: string | undefined): Cause {
+  return async (scene) => {
+    if (kind !== undefined) await scene.api.create(kind, { name: scene.name });
+    return {
+      expected: {
+        message: saying(new RegExp(`sends to '.*(${scene.name}|amq.default).* last those of '.+'`)),
+      },
+      meanwhile: async () =>
+        expect((await scene.connect(protocol)).send(scene.name, bodies(1))).rejects.toThrow(),
+      repair: () => scene.step(),
+    };
+  };
+}
+
+const EVERY_KIND = {
+  Channel: '.*',
+  Queues: true,
+  EventsStore: true,
+  Events: true,
+  Commands: true,
+  Queries: true,
+};
+const ONLY_ADMIN_WRITES = [
+  { ClientID: 'admin', ...EVERY_KIND, Read: true, Write: true },
+  { ClientID: '.*', ...EVERY_KIND, Read: true },
+];
+
+/** The settings that the incidents of a problem need. */
+export const SETTINGS: Partial<Record<WatchedCode, ConfigOverrides>> = {
+  'senders-refused': { authorization: { enable: true, policyData: JSON.stringify(ONLY_ADMIN_WRITES) } },
+};
+
 const NO_PARTITIONS = 'Its consumers keep no offsets in partitions.';
 
 export const INCIDENTS: Record<WatchedCode, Record<(typeof CONNECTORS)[number]['name'], Cell>> = {
@@ -360,5 +393,14 @@ export const INCIDENTS: Record<WatchedCode, Record<(typeof CONNECTORS)[number]['
     kafka: { 'the retention': overtaken },
     'service-bus': { 'a time to live': expiring(serviceBus) },
     mqtt: { 'an expiry interval': expiring(mqtt) },
+  },
+  'senders-refused': {
+    native: { 'no right': refused(native, 'native-queue') },
+    aws: { 'no right': refused(sqs, 'sqs-queue') },
+    gcp: { 'no right': refused(pubSub, 'pubsub-topic') },
+    amqp: { 'no right': refused(amqp, 'amqp-queue') },
+    kafka: { 'no right': refused(kafka, 'kafka-topic') },
+    'service-bus': { 'no right': refused(serviceBus, 'servicebus-queue') },
+    mqtt: { 'no right': refused(mqtt, undefined) },
   },
 };

@@ -33,3 +33,13 @@ it('shows a problem only to who may read the queue, and its connection only to a
   expect(JSON.stringify(shown)).not.toMatch(/127\.0\.0\.1|native-grpc/);
   expect([await seenBy('sender'), await seenBy('stranger')]).toEqual([[], []]);
 });
+
+it('shows refused senders only to an administrator', async () => {
+  const scene = newScene();
+  const reader = new AdminApi(scene.server, 'reader');
+  const seen = await scene.steps(4, () => expect(reader.send(scene.name)).rejects.toThrow(/^403/));
+  expect(seen).toMatchObject([{ code: 'senders-refused', message: expect.stringContaining("'reader'") }]);
+  expect(JSON.stringify([await reader.call('GET', 'problems'), await reader.topology()])).not.toContain(
+    'refused',
+  );
+});

@@ -49,8 +49,8 @@ export function useScenes(config: ConfigOverrides = {}) {
     alone: true,
     clock: standingClock(),
     config: {
-      ...config,
       store: { engine: 'memory' },
+      ...config,
       testApi: { enable: true },
       trace: { enable: false },
       connectors: { stomp: { enable: true }, kafka: { groupInitialRebalanceDelayMs: 0 } },

@@ -78,7 +78,7 @@ const getTopology = tool('get_topology', {
 const listProblems = tool('list_problems', {
   title: 'List problems',
   description:
-    'Answers "what is wrong, and who is stuck?". Lists stalled consumers, blocked groups and partitions, redelivery loops, growing backlogs, drops, dead letters and missing targets, each with advice. It needs no tracing.',
+    'Answers "what is wrong, and who is stuck?". Lists stalled consumers, blocked groups and partitions, redelivery loops, growing backlogs, drops, refused senders, dead letters and missing targets, each with advice. It needs no tracing.',
   annotations: READ_ONLY,
   input: {
     search: optionalText('Only the problems of resources whose names contain this text.'),

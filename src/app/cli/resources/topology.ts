@@ -29,6 +29,7 @@ const topology = v.object({
   edges: v.array(edge),
   total: v.number(),
   truncated: v.boolean(),
+  brokerProblems: v.optional(problems),
 });
 
 /** `polymq topology`, which prints each resource with where its messages go, and what is probably wrong. */
@@ -53,7 +54,7 @@ export function topologyCommand(program: Command, terminal: Terminal): void {
     });
 }
 
-function formatTopology({ nodes, edges }: v.InferOutput<typeof topology>): string {
+function formatTopology({ nodes, edges, brokerProblems = [] }: v.InferOutput<typeof topology>): string {
   const labels = new Map(nodes.map(({ id, type, name }) => [id, `${type} ${name}`]));
   const lines = nodes.flatMap(
     ({ id, type, name, stats: { ready = 0, inRate = 0, lag = 0 }, problems: found }) => {
@@ -74,5 +75,7 @@ function formatTopology({ nodes, edges }: v.InferOutput<typeof topology>): strin
       ];
     },
   );
-  return lines.map((line) => `${escapeLine(line)}\n`).join('');
+  return [...brokerProblems.map(({ message }) => `! ${message}`), ...lines]
+    .map((line) => `${escapeLine(line)}\n`)
+    .join('');
 }

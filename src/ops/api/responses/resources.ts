@@ -328,6 +328,9 @@ export const Topology = object({
   ),
   total: integer('The number of nodes before the map was cut.'),
   truncated: boolean(),
+  brokerProblems: v.optional(
+    list(Problem, 'The problems that belong to no resource. Only administrators see them.'),
+  ),
   unreachableNodes: v.optional(
     integer('The cluster nodes whose problems are missing, because they have not answered.'),
   ),
@@ -337,7 +340,7 @@ export const ProblemList = object({
   problems: list(
     object({
       resource: object({
-        kind: text(),
+        kind: text('A resource kind, or `broker`.'),
         id: v.optional(text('Absent if it does not exist.')),
         ...NAMES,
         ...CHANNEL,

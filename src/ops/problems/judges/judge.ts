@@ -6,6 +6,7 @@ import {
   type SampledMessage,
 } from '../../../core/progress-types.js';
 import type { NamedConsumer } from '../../../core/waiting-types.js';
+import type { Refusal } from '../../security/recent-refusals.js';
 
 /** No stall is reported sooner. With the time between samples, that is still less than two minutes. */
 export const PATIENCE_MS = 90_000;
@@ -63,6 +64,17 @@ export interface QueueJudge<Facts> {
 /** The same for one reader in one partition. */
 export interface PartitionJudge<Facts> {
   judge(moment: PartitionMoment): Promise<Facts | undefined>;
+}
+
+export interface NodeMoment {
+  readonly now: number;
+  /** Since the sample before. */
+  readonly refusals: readonly Refusal[];
+}
+
+/** The same for a node as a whole. */
+export interface NodeJudge<Facts> {
+  judge(moment: NodeMoment): readonly Facts[];
 }
 
 /** Whether a message comes back again and again without a delay that its consumer or its queue has chosen. */

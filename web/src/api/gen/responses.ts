@@ -502,7 +502,7 @@ export type Problem = {
 export type ProblemList = {
   /** Those about progress come first. */ readonly problems: ReadonlyArray<{
     readonly resource: {
-      readonly kind: string;
+      /** A resource kind, or `broker`. */ readonly kind: string;
       /** Absent if it does not exist. */ readonly id?: string;
       /** The protocol's term, such as `SQS queue`. */ readonly type: string;
       readonly name: string;
@@ -1066,6 +1066,7 @@ export type Topology = {
   }>;
   /** The number of nodes before the map was cut. */ readonly total: number;
   readonly truncated: boolean;
+  /** The problems that belong to no resource. Only administrators see them. */ readonly brokerProblems?: ReadonlyArray<Problem>;
   /** The cluster nodes whose problems are missing, because they have not answered. */ readonly unreachableNodes?: number;
 };
 export type Trace = {
