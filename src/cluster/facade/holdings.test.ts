@@ -3,6 +3,7 @@ import { MemoryCluster, WAIT_MS, type MemoryNode } from '../../../test/support/c
 import { deferred } from '../../base/deferred.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { ConsumeRequest, Delivery, QueueSettings } from '../../core/queue-types.js';
+import { OwnPartition } from '../partitions/own-partition.js';
 import { ServedConsumer } from '../remote/served-consumer.js';
 import { ServedPartition } from '../remote/served-partition.js';
 import { batchOf } from '../../../test/support/core/batches.js';
@@ -368,6 +369,31 @@ it("a leader's own refresh follows a consumer that waits at its gate, so that a 
   await leader.broker.refresh([channel]);
   expect(ends).toEqual(['forbidden']);
   await unknown;
+});
+
+it("ends a consumer whose lost message comes again before the claim's answer does", async () => {
+  const { gateway, other, fill, events } = await start({});
+  await fill('a');
+  const { consumer, got, ends, has } = consume(gateway, { credit: 1 });
+  await has('a');
+  await other.broker.settle({ tokens: got, settlement: { kind: 'nack', cause: 'failed', to: 'origin' } });
+  const cameAgain = deferred<void>();
+  const reclaim = Reflect.get(OwnPartition.prototype, 'reclaim');
+  const claims = vi.spyOn(OwnPartition.prototype, 'reclaim').mockImplementation(function (
+    this: OwnPartition,
+    ...args
+  ) {
+    return reclaim.apply(this, args).then((answer) => cameAgain.promise.then(() => answer));
+  });
+  await events['a broken link']();
+  await vi.waitFor(() => expect(claims).toHaveBeenCalled(), PATIENTLY);
+  consumer.grant(1);
+  await has('a', 'a');
+  cameAgain.resolve();
+  await expect(gateway.broker.settle({ tokens: [got[0]!], settlement: ACK })).rejects.toMatchObject({
+    kind: 'lease-lost',
+  });
+  expect(ends).toEqual(['lease-lost']);
 });
 
 it('a node forgets its settlements once the leader has stored them', async () => {

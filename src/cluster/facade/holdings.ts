@@ -112,7 +112,12 @@ export class Holdings {
     const endsAt = first?.leaseEndsAt;
     if (endsAt === 0) {
       this.#queues.set(queue.name, queue);
-      for (const { sequence, attempt } of deliveries) queue.attempts.set(sequence, attempt);
+      for (const { sequence, attempt } of deliveries) {
+        // The earlier lease has ended, and the answer that says how may come after this delivery.
+        const earlier = attempt > 1 ? (queue.attempts.get(sequence) ?? attempt) : attempt;
+        if (earlier < attempt) this.#lost.suspect({ channel: queue.name, sequence, attempt: earlier });
+        queue.attempts.set(sequence, attempt);
+      }
       return;
     }
     const tokens = deliveries.map(({ sequence, attempt }) => ({ channel: queue.name, sequence, attempt }));
