@@ -377,7 +377,7 @@ it("ends a consumer whose lost message comes again before the claim's answer doe
   const { consumer, got, ends, has } = consume(gateway, { credit: 1 });
   await has('a');
   await other.broker.settle({ tokens: got, settlement: { kind: 'nack', cause: 'failed', to: 'origin' } });
-  const cameAgain = deferred<void>();
+  const cameAgain = deferred<undefined>();
   const reclaim = Reflect.get(OwnPartition.prototype, 'reclaim');
   const claims = vi.spyOn(OwnPartition.prototype, 'reclaim').mockImplementation(function (
     this: OwnPartition,
@@ -389,7 +389,7 @@ it("ends a consumer whose lost message comes again before the claim's answer doe
   await vi.waitFor(() => expect(claims).toHaveBeenCalled(), PATIENTLY);
   consumer.grant(1);
   await has('a', 'a');
-  cameAgain.resolve();
+  cameAgain.resolve(undefined);
   await expect(gateway.broker.settle({ tokens: [got[0]!], settlement: ACK })).rejects.toMatchObject({
     kind: 'lease-lost',
   });
