@@ -41,6 +41,12 @@ export async function expectBackupAndRestore(release: Release): Promise<void> {
 
     expect(await restored.pods()).toEqual([]);
     await namespace.helm(['uninstall', restored.name, '--wait']);
+    await namespace.kubectl([
+      'delete',
+      'persistentvolumeclaim',
+      `data-${restored.name}-0`,
+      '--ignore-not-found',
+    ]);
 
     await release.follow('restore.claim=');
     await restored.rolledOut();
