@@ -72,7 +72,7 @@ describe("LocalStack's variables", () => {
       LOCALSTACK_SQS_ENDPOINT_STRATEGY: 'path',
       LOCALSTACK_GATEWAY_LISTEN: ':4567',
     });
-    expect(warnings).toEqual([]);
+    expect(warnings).toEqual([expect.stringMatching(/disagree.*LOCALSTACK_SERVICES counts/)]);
     expect(config).toMatchObject({
       store: { engine: 'disk' },
       initScripts: { path: 'init' },

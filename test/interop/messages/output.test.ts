@@ -76,7 +76,8 @@ describe('receive', () => {
 
 it.each([
   '--help',
-  'config',
+  // These settings cause no warning.
+  'config --host 127.0.0.1 --grpc-enable',
   'queues list',
   'peek any',
   'search any --json',
