@@ -19,7 +19,7 @@ import type { OwnBroker } from './own-broker.js';
 import type { SubscriberLag } from './log-types.js';
 import type { StorageQuotas } from './storage-quotas/storage-quotas.js';
 import type { NodeLeases } from './reclaim-types.js';
-import type { QueueSample } from './progress-types.js';
+import type { QueueSample, SubscriberSample } from './progress-types.js';
 import type { CallOutcomes } from './records/call-outcomes.js';
 
 export interface BrokerOptions {
@@ -117,6 +117,8 @@ export interface OpenBroker extends OwnBroker {
   idOf(kind: 'queue' | 'log', name: ChannelName): number | undefined;
   /** The progress of a queue's consumers, by its real name. Undefined without the queue or the leadership. */
   sampleQueue(name: ChannelName): QueueSample | undefined;
+  /** The progress of the clients that subscribe to a log, by its real name. Empty without the leadership. */
+  sampleSubscribers(log: ChannelName): readonly SubscriberSample[];
   /** One for each client that subscribes to the log. */
   subscriberLags(log: ChannelName): readonly SubscriberLag[];
   /** Removes the messages of all queues and logs, all deduplication ids and all cached answers. Resolves when that is durable. */

@@ -57,7 +57,7 @@ import type { Inspection, InspectRequest } from './waiting-types.js';
 import { inspectGroups } from './queue/inspect/groups.js';
 import { inspect } from './queue/inspect/inspector.js';
 import { LiveQueueSample } from './queue/inspect/sample.js';
-import type { QueueSample } from './progress-types.js';
+import type { QueueSample, SubscriberSample } from './progress-types.js';
 import type { NodeLeases } from './reclaim-types.js';
 import { whileStopping } from './lease-ends.js';
 
@@ -333,6 +333,11 @@ export class LocalBroker implements OpenBroker {
   sampleQueue(name: ChannelName): QueueSample | undefined {
     const queue = this.#core.leadership.held ? this.#core.queues.byName.get(name) : undefined;
     return queue && new LiveQueueSample(this.#core, queue.groupedQueue);
+  }
+
+  sampleSubscribers(log: ChannelName): readonly SubscriberSample[] {
+    const found = this.#core.leadership.held ? this.#logs.byName.get(log) : undefined;
+    return [...(found?.subscriptions ?? [])].flatMap(({ sample }) => sample ?? []);
   }
 
   subscriberLags(log: ChannelName): readonly SubscriberLag[] {

@@ -1,4 +1,4 @@
-// What a queue's leader can read of its consumers' progress. Nothing here crosses nodes. See docs/adr/0106.
+// What the leader of a queue or a log can read of its consumers' progress. Nothing here crosses nodes. See docs/adr/0106.
 import type { ChannelName } from './channel-name.js';
 import type { DropReason } from './drop-reasons.js';
 import type { QueueSettings } from './queue-types.js';
@@ -78,4 +78,14 @@ export interface QueueSample {
   };
   /** See `QueueActivity.oldestEnqueuedAt`. */
   oldestEnqueuedAt(): number;
+}
+
+/** A client's subscription to a log, at one moment. */
+export interface SubscriberSample extends NamedConsumer {
+  /** The same in every sample of this subscription. */
+  readonly identity: object;
+  /** The sequence that it reads next. */
+  readonly nextSequence: number;
+  /** A running total of the events that the retention has dropped before it read them. */
+  readonly missed: number;
 }

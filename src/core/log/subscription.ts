@@ -2,10 +2,11 @@ import type { Holder } from '../../base/memory/holder.js';
 import { BrokerError } from '../errors.js';
 import type { EventLog } from './event-log.js';
 import type { LogEvent, LogSubscription, SubscribeRequest, SubscriberLag } from '../log-types.js';
+import type { SubscriberSample } from '../progress-types.js';
 
 /** What a subscription needs of the service. */
 export interface SubscriptionHost {
-  readonly request: Pick<SubscribeRequest, 'consumer' | 'unacknowledged'>;
+  readonly request: Pick<SubscribeRequest, 'consumer' | 'connection' | 'unacknowledged'>;
   /** Who is charged for the events. */
   memory(): Holder;
   read(log: EventLog, from: number, limits: { max: number; maxBytes: number }): Promise<readonly LogEvent[]>;
@@ -25,7 +26,9 @@ export class Subscription implements LogSubscription {
   readonly #log: EventLog;
   readonly #host: SubscriptionHost;
   readonly durable: string | undefined;
+  /** 0 until the start has been looked up. */
   #next = 0;
+  #missed = 0;
   /** Set if the start has to be looked up in the store. */
   readonly #started: Promise<unknown> | undefined;
   #wake: (() => void) | undefined;
@@ -54,6 +57,15 @@ export class Subscription implements LogSubscription {
     return { consumer, events: Math.max(unread, 0) + (unacknowledged?.() ?? 0) };
   }
 
+  /** Undefined for the broker's own readers, and until its start is known. */
+  get sample(): SubscriberSample | undefined {
+    const { consumer, connection } = this.#host.request;
+    if (consumer === undefined || this.#next === 0) return undefined;
+    const nextSequence = Math.max(this.#next, this.#log.firstSequence);
+    const missed = this.#missed + nextSequence - this.#next;
+    return { identity: this, consumer, connection, nextSequence, missed };
+  }
+
   get nextSequence(): number {
     return this.#next;
   }
@@ -80,6 +92,7 @@ export class Subscription implements LogSubscription {
       memory.dispatched(events.reduce((bytes, { message }) => bytes + message.body.length, 0));
       // This leader may have been fenced during the read.
       if (!this.#host.mayAnswer()) continue;
+      this.#missed += from - this.#next;
       const last = events[events.length - 1];
       this.#next = last === undefined ? Math.max(from, end) : last.sequence + 1;
       // All unread events were damaged, aborted or dropped. Keep waiting, because [] would mean closed.

@@ -3,12 +3,17 @@ import type { DropReason } from '../../core/drop-reasons.js';
 import type { FactsByCode, Forecast, PartitionName, WatchedCode } from './findings.js';
 import { BlockedGroups } from './judges/blocked-groups.js';
 import { BlockedPartition } from './judges/blocked-partition.js';
-import { PartitionDrops, QueueDrops } from './judges/dropped-messages.js';
-import { PartitionFallingBehind, QueueFallingBehind } from './judges/falling-behind.js';
-import type { NodeJudge, PartitionJudge, QueueJudge } from './judges/judge.js';
+import { PartitionDrops, QueueDrops, SubscriberDrops } from './judges/dropped-messages.js';
+import {
+  PartitionFallingBehind,
+  QueueFallingBehind,
+  SubscriberFallingBehind,
+} from './judges/falling-behind.js';
+import type { NodeJudge, PartitionJudge, QueueJudge, SubscriberJudge } from './judges/judge.js';
 import { RedeliveryLoop } from './judges/redelivery-loop.js';
 import { RefusedSenders } from './judges/refused-senders.js';
 import { StalledConsumers } from './judges/stalled-consumers.js';
+import { StalledSubscriber } from './judges/stalled-subscriber.js';
 import { formatSpan, messages } from './words.js';
 
 export interface Remedy {
@@ -25,9 +30,10 @@ export interface Wording {
 }
 
 interface Watched<Facts> {
-  /** Its judges: for each queue, for each partition of each reader, and for each node. */
+  /** Its judges: for each queue, for each partition of each reader, for each subscriber of a log, and for each node. */
   readonly ofQueue?: new () => QueueJudge<Facts>;
   readonly ofPartition?: new () => PartitionJudge<Facts>;
+  readonly ofSubscriber?: new () => SubscriberJudge<Facts>;
   readonly ofNode?: new () => NodeJudge<Facts>;
   sentence(facts: Facts, wording: Wording): string;
   remedy(facts: Facts): Remedy;
@@ -43,10 +49,22 @@ const SET_ASIDE: Remedy = {
   action: 'move-message',
 };
 
+const STALL_REMEDIES: Readonly<Record<FactsByCode['consumer-stalled']['cause'], Remedy>> = {
+  held: CLOSE,
+  failing: {
+    advice:
+      "Check the consumer's log. It fails on every message, does not acknowledge, or needs a longer lease.",
+  },
+  unread: {
+    advice: 'Check that client. If it hangs, close its connection, so that it subscribes again.',
+    action: 'close-connection',
+  },
+};
+
 const DROP_ADVICE: Partial<Record<DropReason, string>> = {
   expired: 'Add consumers, or raise the time to live.',
   retention: 'Start or add consumers, or raise the retention.',
-  'log-retention': "Add members, or raise the topic's retention.",
+  'log-retention': 'Add consumers or make them faster, or raise the retention.',
   overflow: 'The queue is full. Add consumers, raise its length limit, or give it a dead-letter queue.',
   'queue-full': 'The queue is full, and refuses new messages. Add consumers, or raise its length limit.',
   'delivery-limit': "Check the consumer's log, and give the queue a dead-letter queue.",
@@ -65,17 +83,16 @@ const REFUSAL_ADVICE = {
 export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code]> } = {
   'consumer-stalled': {
     ofQueue: StalledConsumers,
-    sentence: ({ cause, held, waiting }, { client, lasted }) =>
-      cause === 'held'
-        ? `For ${lasted}, ${client} has held ${messages(held)} and settled none, with ${waiting} more waiting.`
-        : `For ${lasted}, messages have come back and none was acknowledged, with ${held} in flight and ${waiting} more waiting. One is with ${client}.`,
-    remedy: ({ cause }) =>
-      cause === 'held'
-        ? CLOSE
-        : {
-            advice:
-              "Check the consumer's log. It fails on every message, does not acknowledge, or needs a longer lease.",
-          },
+    ofSubscriber: StalledSubscriber,
+    sentence({ cause, held, waiting }, { client, lasted }) {
+      const what = {
+        held: `${client} has held ${messages(held)} and settled none, with ${waiting} more waiting`,
+        failing: `messages have come back and none was acknowledged, with ${held} in flight and ${waiting} more waiting. One is with ${client}`,
+        unread: `${client} has read nothing, with ${messages(waiting)} waiting for it`,
+      };
+      return `For ${lasted}, ${what[cause]}.`;
+    },
+    remedy: ({ cause }) => STALL_REMEDIES[cause],
   },
   'group-blocked': {
     ofQueue: BlockedGroups,
@@ -111,20 +128,29 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
   'falling-behind': {
     ofQueue: QueueFallingBehind,
     ofPartition: PartitionFallingBehind,
-    sentence({ place, waiting, growthPerMinute, consumedPerMinute, forecast }, { lasted }) {
+    ofSubscriber: SubscriberFallingBehind,
+    sentence({ place, consumer, waiting, growthPerMinute, consumedPerMinute, forecast }, { client, lasted }) {
       const where = place === undefined ? '' : ` in ${partitionOf(place)}`;
-      const pace = `The backlog of ${messages(waiting)} grows by ${growthPerMinute} a minute, while they finish ${consumedPerMinute}.`;
-      return `Its consumers have been falling behind${where} for ${lasted}. ${pace}${forecast === undefined ? '' : ` ${warningOf(forecast)}`}`;
+      const [who, finish] =
+        consumer === undefined
+          ? [`Its consumers have been falling behind${where} for ${lasted}`, 'they finish']
+          : [`For ${lasted}, ${client} has been falling behind`, 'it reads'];
+      const pace = `The backlog of ${messages(waiting)} grows by ${growthPerMinute} a minute, while ${finish} ${consumedPerMinute}.`;
+      return `${who}. ${pace}${forecast === undefined ? '' : ` ${warningOf(forecast)}`}`;
     },
     remedy: () => ({ advice: 'Add consumers or make them faster, or slow the senders down.' }),
   },
   'messages-dropped': {
     ofQueue: QueueDrops,
     ofPartition: PartitionDrops,
-    sentence: ({ place, reason, count }) =>
-      place === undefined
-        ? `It has just dropped ${messages(count)} for the reason '${reason}'.`
-        : `Before the group had finished them, ${count} records were deleted from ${partitionOf(place)}.`,
+    ofSubscriber: SubscriberDrops,
+    sentence({ place, reason, count }, { client }) {
+      if (reason !== 'log-retention')
+        return `It has just dropped ${messages(count)} for the reason '${reason}'.`;
+      return place === undefined
+        ? `It has deleted ${messages(count)} that ${client} had not read.`
+        : `Before the group had finished them, ${count} records were deleted from ${partitionOf(place)}.`;
+    },
     remedy: ({ reason }) => ({
       advice: DROP_ADVICE[reason] ?? 'Turn on tracing, which says what has happened to each message.',
     }),

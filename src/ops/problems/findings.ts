@@ -29,8 +29,8 @@ export interface Forecast {
 
 /** The facts of each problem that is judged by progress. */
 export interface FactsByCode {
-  /** `held`: it keeps its deliveries. `failing`: it takes them, and they come back. */
-  'consumer-stalled': BacklogFacts & { readonly cause: 'held' | 'failing'; readonly held: number };
+  /** `held`: it keeps its deliveries. `failing`: it takes them, and they come back. `unread`: it has stopped reading a log. */
+  'consumer-stalled': BacklogFacts & { readonly cause: 'held' | 'failing' | 'unread'; readonly held: number };
   /** `locked`: the holder of the group's lock takes no message. */
   'group-blocked': BacklogFacts & {
     readonly cause: 'held' | 'failing' | 'locked';
@@ -59,7 +59,7 @@ export type WatchedCode = keyof FactsByCode;
 
 export interface Finding<Code extends WatchedCode = WatchedCode> {
   readonly code: Code;
-  /** See `queueKey`, `readerKey` and `BROKER_KEY`. */
+  /** See `queueKey`, `logKey`, `readerKey` and `BROKER_KEY`. */
   readonly subject: string;
   /** Whoever is shown the finding must be allowed to read this. */
   readonly source: { readonly kind: 'queue' | 'log'; readonly channel: ChannelName };
@@ -77,6 +77,10 @@ export const BROKER_KEY = 'broker';
 
 export function queueKey(channel: ChannelName): string {
   return `queue:${channel}`;
+}
+
+export function logKey(channel: ChannelName): string {
+  return `log:${channel}`;
 }
 
 export function readerKey({ kind, id }: { readonly kind: string; readonly id: string }): string {

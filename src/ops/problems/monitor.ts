@@ -10,6 +10,7 @@ import { NodeRounds, type NodeRoundParts } from './node-rounds.js';
 import { QueueRounds, type QueueRoundParts } from './queue-rounds.js';
 import { ReaderRounds, type ReaderRoundParts } from './reader-rounds.js';
 import type { Rounds } from './rounds.js';
+import { SubscriberRounds } from './subscriber-rounds.js';
 
 export const INTERVAL_MS = 10_000;
 /** Most findings, and most resting subjects, that a node tells another. */
@@ -101,6 +102,7 @@ export class ProblemMonitor {
     const queues = new Sampler(new QueueRounds(parts), parts);
     this.#samplers = [
       queues,
+      new Sampler(new SubscriberRounds(parts), parts),
       new Sampler(new ReaderRounds(parts), parts),
       new Sampler(new NodeRounds(parts), parts),
     ];

@@ -9,7 +9,10 @@ import { Patience, type QueueJudge, type QueueMoment } from './judges/judge.js';
 import { Rhythm } from './rhythm.js';
 import { worstOf, type Rounds } from './rounds.js';
 
-export type SampledPartition = Pick<OpenBroker, 'channelNames' | 'sampleQueue' | 'idOf'>;
+export type SampledPartition = Pick<
+  OpenBroker,
+  'channelNames' | 'sampleQueue' | 'idOf' | 'sampleSubscribers' | 'logStats' | 'readLog'
+>;
 
 export interface QueueRoundParts {
   /** The partitions that this node leads. A new leadership has a new object. */

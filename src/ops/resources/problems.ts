@@ -3,7 +3,7 @@ import { isAdministrator } from '../../connectors/kit/access/administrator.js';
 import type { Json } from '../api/responses/json.js';
 import { STANDING, type StandingCode } from '../problems/codes.js';
 import { describeFinding } from '../problems/describe.js';
-import { BROKER_KEY, queueKey, readerKey, type Finding } from '../problems/findings.js';
+import { BROKER_KEY, logKey, queueKey, readerKey, type Finding } from '../problems/findings.js';
 import type { ClusterFindings } from '../problems/monitor.js';
 import { messages } from '../problems/words.js';
 import type { Graph, GraphNode } from './graph.js';
@@ -100,8 +100,9 @@ export class Problems {
 
   #subjectsOf({ resource }: GraphNode): readonly string[] {
     if (resource?.role === 'reader') return [readerKey(resource)];
-    if (resource?.role !== 'queue') return [];
     const { broker } = this.#view.parts;
+    if (resource?.usesLog === true) return [logKey(broker.resolve(resource.channel))];
+    if (resource?.role !== 'queue') return [];
     return [resource.channel, ...(resource.deadLetterQueues ?? [])].map((one) =>
       queueKey(broker.resolve(one)),
     );

@@ -6,6 +6,8 @@ import {
   type PartitionMoment,
   type QueueJudge,
   type QueueMoment,
+  type SubscriberJudge,
+  type SubscriberMoment,
 } from './judge.js';
 
 type Facts = FactsByCode['messages-dropped'];
@@ -95,6 +97,27 @@ export class PartitionDrops implements PartitionJudge<Facts> {
       run && {
         reason: 'log-retention',
         place: { topic, partition },
+        count: run.count,
+        since: run.since,
+        waiting: lag,
+      }
+    );
+  }
+}
+
+/** Finds events that a log has deleted before a connected subscriber read them. */
+export class SubscriberDrops implements SubscriberJudge<Facts> {
+  #missed: number | undefined;
+  #run: Run | undefined;
+
+  judge({ now, lag, subscriber: { consumer, connection, missed } }: SubscriberMoment): Facts | undefined {
+    const run = (this.#run = extended(this.#run, missed - (this.#missed ?? missed), now));
+    this.#missed = missed;
+    return (
+      run && {
+        reason: 'log-retention',
+        consumer,
+        connection,
         count: run.count,
         since: run.since,
         waiting: lag,

@@ -6,6 +6,8 @@ import {
   type PartitionMoment,
   type QueueJudge,
   type QueueMoment,
+  type SubscriberJudge,
+  type SubscriberMoment,
 } from './judge.js';
 
 type Facts = FactsByCode['falling-behind'];
@@ -95,22 +97,42 @@ export class PartitionFallingBehind implements PartitionJudge<Facts> {
   readonly #trend = new Trend();
 
   async judge(moment: PartitionMoment): Promise<Facts | undefined> {
-    const { now, log, lag } = moment;
     const { topic, partition, offset, finished } = moment.partition;
-    const pace = this.#trend.paceAt({ at: now, backlog: lag, consumed: offset + finished });
-    if (pace === undefined) return undefined;
-    const { retentionMs, retentionBytes } = log.settings;
-    const ageMs = retentionMs > 0 ? now - ((await moment.nextRecord())?.storedAt ?? now) : 0;
-    const facts = factsOf(lag, pace, [
-      { limit: 'retention', effect: 'drop', inMs: msToAge(retentionMs, ageMs, pace) },
-      {
-        limit: 'size limit',
-        effect: 'drop',
-        inMs: msToLength((retentionBytes * log.events) / log.bytes, lag, pace),
-      },
-    ]);
+    const facts = await judgeLag(this.#trend, offset + finished, moment);
     return facts && { ...facts, place: { topic, partition } };
   }
+}
+
+/** The same for a subscriber of a log. */
+export class SubscriberFallingBehind implements SubscriberJudge<Facts> {
+  readonly #trend = new Trend();
+
+  async judge(moment: SubscriberMoment): Promise<Facts | undefined> {
+    const { consumer, connection, nextSequence, missed } = moment.subscriber;
+    const facts = await judgeLag(this.#trend, nextSequence - missed, moment);
+    return facts && { ...facts, consumer, connection };
+  }
+}
+
+async function judgeLag(
+  trend: Trend,
+  consumed: number,
+  moment: PartitionMoment | SubscriberMoment,
+): Promise<Facts | undefined> {
+  const { now, log, lag } = moment;
+  const pace = trend.paceAt({ at: now, backlog: lag, consumed });
+  if (pace === undefined) return undefined;
+  const { retentionMs, retentionCount, retentionBytes } = log.settings;
+  const ageMs = retentionMs > 0 ? now - ((await moment.nextRecord())?.storedAt ?? now) : 0;
+  return factsOf(lag, pace, [
+    { limit: 'retention', effect: 'drop', inMs: msToAge(retentionMs, ageMs, pace) },
+    { limit: 'length limit', effect: 'drop', inMs: msToLength(retentionCount, lag, pace) },
+    {
+      limit: 'size limit',
+      effect: 'drop',
+      inMs: msToLength((retentionBytes * log.events) / log.bytes, lag, pace),
+    },
+  ]);
 }
 
 function factsOf(backlog: number, pace: Pace, forecasts: readonly Forecast[]): Facts | undefined {

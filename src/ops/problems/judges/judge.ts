@@ -4,6 +4,7 @@ import {
   DELIVERIES_COUNTED_MAX,
   type QueueSample,
   type SampledMessage,
+  type SubscriberSample,
 } from '../../../core/progress-types.js';
 import type { NamedConsumer } from '../../../core/waiting-types.js';
 import type { Refusal } from '../../security/recent-refusals.js';
@@ -56,6 +57,10 @@ export interface PartitionMoment {
   nextRecord(): Promise<Pick<LogEvent, 'sequence' | 'storedAt'> | undefined>;
 }
 
+export interface SubscriberMoment extends Omit<PartitionMoment, 'partition'> {
+  readonly subscriber: SubscriberSample;
+}
+
 /** Sees each sample of one queue, and keeps what it needs of the earlier ones. */
 export interface QueueJudge<Facts> {
   judge(moment: QueueMoment): readonly Facts[];
@@ -64,6 +69,11 @@ export interface QueueJudge<Facts> {
 /** The same for one reader in one partition. */
 export interface PartitionJudge<Facts> {
   judge(moment: PartitionMoment): Promise<Facts | undefined>;
+}
+
+/** The same for one subscriber of a log. */
+export interface SubscriberJudge<Facts> {
+  judge(moment: SubscriberMoment): Facts | undefined | Promise<Facts | undefined>;
 }
 
 export interface NodeMoment {

@@ -1,0 +1,71 @@
+import { Slice } from '../../base/slices.js';
+import type { ChannelName } from '../../core/channel-name.js';
+import type { SubscriberSample } from '../../core/progress-types.js';
+import { WATCHED, WATCHED_CODES } from './codes.js';
+import { logKey, type FactsByCode, type Finding, type Findings, type WatchedCode } from './findings.js';
+import type { SubscriberJudge, SubscriberMoment } from './judges/judge.js';
+import type { QueueRoundParts, SampledPartition } from './queue-rounds.js';
+import { worstOf, type Rounds } from './rounds.js';
+
+type Parts = Pick<QueueRoundParts, 'partitions'>;
+type Judges = readonly (readonly [WatchedCode, SubscriberJudge<FactsByCode[WatchedCode]>])[];
+
+/** Samples and judges the clients that subscribe to the logs that this node leads, such as streams and the Events Store. */
+export class SubscriberRounds implements Rounds {
+  readonly #parts: Parts;
+  readonly #slice = new Slice();
+  readonly #judges = new WeakMap<SubscriberSample['identity'], Judges>();
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  async run(now: number): Promise<Findings> {
+    const findings: Finding[] = [];
+    for (const partition of this.#parts.partitions())
+      for (const name of partition.channelNames('log')) {
+        if (this.#slice.isSpent()) await this.#slice.next();
+        const subscribers = partition.sampleSubscribers(name);
+        if (subscribers.length > 0)
+          findings.push(...worstOf(await this.#judge(partition, name, subscribers, now)));
+      }
+    return { findings, resting: [] };
+  }
+
+  async #judge(
+    partition: SampledPartition,
+    channel: ChannelName,
+    subscribers: readonly SubscriberSample[],
+    now: number,
+  ): Promise<Finding[]> {
+    const findings: Finding[] = [];
+    const log = partition.logStats(channel);
+    if (log === undefined) return findings;
+    const source = { kind: 'log', channel: log.settings.partOf ?? channel } as const;
+    for (const subscriber of subscribers) {
+      if (this.#slice.isSpent()) await this.#slice.next();
+      const { identity, nextSequence } = subscriber;
+      const moment: SubscriberMoment = {
+        now,
+        subscriber,
+        log,
+        lag: Math.max(log.lastSequence + 1 - nextSequence, 0),
+        nextRecord: async () => (await partition.readLog({ channel, fromSequence: nextSequence, max: 1 }))[0],
+      };
+      const judges = this.#judges.get(identity) ?? newJudges();
+      this.#judges.set(identity, judges);
+      for (const [code, judge] of judges) {
+        const facts = await judge.judge(moment);
+        if (facts !== undefined) findings.push({ code, subject: logKey(source.channel), source, facts });
+      }
+    }
+    return findings;
+  }
+}
+
+function newJudges(): Judges {
+  return WATCHED_CODES.flatMap((code) => {
+    const Judge = WATCHED[code].ofSubscriber;
+    return Judge === undefined ? [] : [[code, new Judge()] as const];
+  });
+}
