@@ -21,6 +21,8 @@ export class Load {
   readonly endpoint: Endpoint;
   readonly flows = new Map<string, Flow>();
   readonly errors = { count: 0, first: [] as string[] };
+  /** The problems that the broker has reported, by code and resource. */
+  readonly problems = new Map<string, string>();
   /** Calls that were not made because the broker had not answered earlier ones. */
   skipped = 0;
   readonly #tasks: Task[] = [];

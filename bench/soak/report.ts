@@ -37,6 +37,11 @@ export function checks(load: Load, minutes: readonly Minute[], drained: Sample):
       load.errors.count + load.skipped === 0,
       `${load.errors.count} failed, ${load.skipped} skipped`,
     ),
+    check(
+      'the broker reports no problem',
+      load.problems.size === 0,
+      [...load.problems].map(([what, message]) => `${what}: ${message}`).join(' ') || 'none',
+    ),
     flat('memory is flat (MiB)', TOLERANCES.memoryMiB, ({ memoryMiB }) => memoryMiB),
     flat('disk use is flat (MiB)', TOLERANCES.diskMiB, ({ diskMiB }) => diskMiB),
     ...[...load.flows.keys()].map((name) =>

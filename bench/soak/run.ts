@@ -3,6 +3,7 @@ import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import type { Json } from '../../src/ops/api/responses/json.js';
 import { SingleProcess } from '../../test/rig/deployments/single-process.js';
 import { callHttp } from '../client/call-http.js';
 import { listenersOf, requireLoopback } from '../harness/loopback.js';
@@ -68,6 +69,15 @@ async function addProtocols(load: Load, only: readonly string[]): Promise<void> 
   load.every('metrics scrape', 1 / SCRAPE_SECONDS, () =>
     callHttp(load.endpoint.port('api'), 'GET', '/metrics'),
   );
+  load.every('search for problems', 1 / SCRAPE_SECONDS, () => noteProblems(load));
+}
+
+/** It reads the topology, which the earlier releases have too. */
+async function noteProblems(load: Load): Promise<void> {
+  const answer = await callHttp(load.endpoint.port('api'), 'GET', '/api/v1/topology');
+  const { nodes, brokerProblems = [] } = JSON.parse(answer) as Json<'Topology'>;
+  for (const { name, problems } of [...nodes, { name: 'the broker', problems: brokerProblems }])
+    for (const { code, message } of problems) load.problems.set(`${code} of ${name}`, message);
 }
 
 /** Returns whether no check failed. */
