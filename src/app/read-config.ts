@@ -11,12 +11,14 @@ import {
 import { findUnknownVariables, type UnknownVariable } from '../ops/config/unknown-variables.js';
 import { PRIVATE_SETTINGS, privateDefaults } from './dev/private-broker.js';
 import type { ImportRequest } from './import/imports.js';
+import { addressWarnings } from './kubemq/addresses.js';
 import {
   checkUnsupportedVariables,
   isKubemqVariable,
   kubemqAliasesOf,
   readKubemqAliases,
 } from './kubemq/read-variables.js';
+import { readMounts, volumeWarnings } from './kubemq/volume.js';
 import { valueAt, DESCRIPTORS } from './serving/connectors.js';
 import { memoryDefaults } from './process/memory-limit.js';
 import { givenValue, profileSources, withRelaxedSettings } from './profile.js';
@@ -104,6 +106,8 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
     ...disagreeingNames([...sources, ...profile], loaded.config),
     ...aliases.warnings,
     ...unsupported.warnings,
+    ...addressWarnings(environment, loaded),
+    ...(isPrivate ? [] : volumeWarnings(loaded.config, readMounts())),
     ...foreign.warnings,
     ...(choice?.notes ?? []).map((note) => `--only: ${note}`),
     ...unusedDeclarations(loaded.config),

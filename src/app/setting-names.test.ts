@@ -17,6 +17,8 @@ type Two = readonly [string, string];
 const SECRET = 'hunter2';
 const NAMES = variableNamesBySetting();
 const LOGIN = { AUTHENTICATION_ENABLE: 'true', AUTHENTICATION_JWT_CONFIG_KEY: 'key' };
+/** KubeMQ's older names of the certificate count only beside these. */
+const TLS_MODES = { GRPC_SECURITY_TLS_MODE: 'tls', REST_SECURITY_TLS_MODE: 'tls' };
 const oidc = (name: string): string => JSON.stringify({ issuer: `https://${name}.invalid`, clientID: name });
 const awsKey = (id: string): string => JSON.stringify({ accessKeyId: id, secretAccessKey: SECRET });
 
@@ -68,8 +70,15 @@ function written(text: string): string {
 
 /** As an offline command, which checks no combination of settings. */
 async function read(key: string, environment: Variables, input: Partial<ConfigInput> = {}) {
-  const loaded = await readConfig({ flags: new Map(), environment, all: false, isOffline: true, ...input });
-  const warnings = loaded.warnings.filter((line) => !line.includes('has no effect without'));
+  const all = { ...TLS_MODES, ...environment };
+  const loaded = await readConfig({
+    flags: new Map(),
+    environment: all,
+    all: false,
+    isOffline: true,
+    ...input,
+  });
+  const warnings = loaded.warnings.filter((line) => !/has no effect without|looks like a move/.test(line));
   return { value: valueAt(loaded.config, key.split('.')), warnings };
 }
 

@@ -21,6 +21,9 @@ const PATTERNS = ROWS.flatMap((row) =>
     .map((name) => ({ row, pattern: new RegExp(`^${name.replaceAll('*', '.*')}$`) })),
 );
 const OWN_SETTINGS: ReadonlyMap<string, Setting> = new Map(SETTINGS.map((one) => [one.environment, one]));
+const OWN_NAMES: ReadonlySet<string> = new Set(
+  SETTINGS.flatMap((one) => [one.environment, ...one.otherEnvironments]),
+);
 
 interface Findings {
   /** Each stops the start. */
@@ -30,7 +33,7 @@ interface Findings {
 
 function rowsOf(name: string): readonly Row[] {
   const named = ROWS.filter(({ names }) => names.includes(name));
-  if (named.length > 0 || OWN_SETTINGS.has(name)) return named;
+  if (named.length > 0 || OWN_NAMES.has(name)) return named;
   return PATTERNS.filter(({ pattern }) => pattern.test(name)).map(({ row }) => row);
 }
 
@@ -125,7 +128,7 @@ function readAlias(row: Alias, setting: Setting, reading: AliasReading): readonl
 /** Throws ContentError. An invalid value under Polymq's own name is left for `loadConfig` to refuse. */
 function convert(row: Alias, name: string, setting: Setting, environment: Environment): unknown {
   const text = environment[name] ?? '';
-  const value = row.convert === undefined ? text : row.convert(text, environment);
+  const value = row.convert === undefined ? text : row.convert(text, environment, name);
   const problem = readValue(setting, value).problems.find(({ isWarning }) => isWarning !== true);
   if (problem === undefined || name === row.to) return value;
   throw new ContentError([...problem.path.slice(-1), problem.text].join(' '));

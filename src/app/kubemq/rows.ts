@@ -14,7 +14,7 @@ export interface Alias {
   /** Polymq's variable. If `names` has it too, only the form of the value differs. */
   readonly to: string;
   /** Undefined leaves the setting alone. Throws ContentError, which never quotes the value. */
-  readonly convert?: (text: string, environment: Environment) => unknown;
+  readonly convert?: (text: string, environment: Environment, name: string) => unknown;
   /** It guards a port, so an unusable value stops the start. */
   readonly isGuard?: boolean;
   /** Markdown, for the manual. */

@@ -92,3 +92,12 @@ export function isGuardingFile(text: string, ownFile: string | undefined): boole
     return true;
   }
 }
+
+/** For `GRPC_SECURITY_CERT_FILE` and the like, which count only if the `TLS_MODE` beside them turns TLS on. */
+export function fileIfTls(text: string, environment: Environment, name: string): string | undefined {
+  return isTlsOff(environment[name.replace(/(CERT|KEY)_FILE$/, 'TLS_MODE')] ?? '') ? undefined : text;
+}
+
+export function isTlsOff(mode: string): boolean {
+  return /^(none)?$/i.test(mode.trim());
+}

@@ -3,15 +3,17 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { KUBEMQ_PAGE_FILE, kubemqPage } from '../../../scripts/kubemq-page.js';
 import { temporaryFolder } from '../../../test/support/harness/folder.js';
-import { readConfig, unknownVariables, type ConfigInput } from '../read-config.js';
+import { configFrom, readConfig, unknownVariables, type ConfigInput } from '../read-config.js';
 import { SETTINGS } from '../settings.js';
 import { KUBEMQ_VARIABLES } from './variables.js';
+import { volumeWarnings } from './volume.js';
 
 type Variables = Record<string, string>;
 
 const ROWS = Object.values(KUBEMQ_VARIABLES).flat();
 const KEY = { accessKeyId: 'shop', secretAccessKey: 'hunter2' };
 const USERS = { AUTHENTICATION_ENABLE: 'true', AUTHENTICATION_USERS: '[{"name":"a","password":"password"}]' };
+const ADDRESSES = { CONNECTORSMQTT_MAPPING: 'kubemq', CONNECTORS_AMQP10_DEFAULT_DIALECT: 'kubemq' };
 
 function read(environment: Variables, input: Partial<ConfigInput> = {}) {
   return readConfig({ flags: new Map(), environment, all: true, ...input });
@@ -44,7 +46,7 @@ describe("the table of KubeMQ's variables", () => {
   it('explains each unsupported variable once, without its value', async () => {
     const names = ROWS.flatMap((row) => (row.kind === 'unsupported' && !row.isSilent ? row.names : []));
     const environment = Object.fromEntries(names.map((name) => [name.replaceAll('*', 'X'), 'hunter2']));
-    const { warnings } = await read({ ...environment, ...USERS });
+    const { warnings } = await read({ ...environment, ...USERS, ...ADDRESSES });
     expect(warnings.map((line) => line.split(' ')[2])).toEqual(Object.keys(environment));
     expect(warnings.join()).not.toContain('hunter2');
     expect(unknownVariables(environment)).toEqual([]);
@@ -56,6 +58,7 @@ describe("KubeMQ's aliases", () => {
     const { config, warnings } = await read({
       LOG_LEVEL: '3',
       STORE_ENGINE: 'next',
+      ...ADDRESSES,
       AUTHENTICATION_ENABLE: 'true',
       AUTHENTICATION_TYPE: 'oidc',
       AUTHENTICATION_CONFIG: btoa('{"issuer":"https://id.invalid","clientID":"mq","skipExpiryCheck":false}'),
@@ -131,6 +134,13 @@ describe('a variable that guards a port in KubeMQ', () => {
     ['CONNECTORS_KAFKAO_AUTH_BEARER_ISSUER', 'https://id.invalid'],
     ['CONNECTORS_KAFKA_OAUTH_BEARER_ISSUER', 'https://id.invalid'],
     ['CONNECTORSCE_ENABLE', 'never'],
+    ['GRPC_SECURITY_TLS_MODE', 'tls'],
+    ['REST_SECURITY_TLS_MODE', 'mtls'],
+    ['GRPC_SECURITY_CA_FILE', 'ca.pem'],
+    ['CONNECTORS_GRPC_SECURITY_TLS_MODE', 'tls'],
+    ['CONNECTORSMQTT_TLS_CERT_FILE', 'cert.pem'],
+    ['CONNECTORS_STOMP_AUTH_ENABLE', 'true'],
+    ['API_AUTH_PASSWORD', 'hunter2'],
     ['AUTHENTICATION_CONFIG', '{"issuer":"https://id.invalid"}'],
     ['AUTHORIZATION_URL', 'https://rules.invalid', { AUTHORIZATION_ENABLE: 'true' }],
     ['API_AUTH_ENABLE', 'true'],
@@ -155,6 +165,12 @@ describe('a variable that guards a port in KubeMQ', () => {
     { API_ENABLE: 'false', CONFIG: 'app.yaml', POLYMQ_PROFILE: 'dev' },
     { CONNECTORS_KAFKA_SASL_MECHANISMS: 'PLAIN', CONNECTORS_KAFKA_ENABLE: 'false' },
     { CONNECTORS_KAFKA_SASL_MECHANISMS: 'PLAIN', CONNECTORS_KAFKA_USERS: 'a=b' },
+    {
+      GRPC_SECURITY_TLS_MODE: 'none',
+      GRPC_SECURITY_CERT_FILE: 'cert.pem',
+      CONNECTORS_STOMP_AUTH_ENABLE: 'false',
+    },
+    { CONNECTORS_STOMP_AUTH_ENABLE: 'true', ...USERS },
     { CONNECTORS_AWS_CREDENTIALS: 'a=b', CONNECTORS_REST_CORS_ALLOW_CREDENTIALS: 'true' },
   ])('does not stop it with %j', async (environment) => {
     await expect(read(environment)).resolves.toBeDefined();
@@ -168,7 +184,71 @@ describe('a variable that guards a port in KubeMQ', () => {
   });
 
   it('warns that an empty MQTT port stays open', async () => {
-    const { warnings } = await read({ CONNECTORSMQTT_WS_PORT: '', CONNECTORSMQTT_PORT: '1' });
+    const { warnings } = await read({ CONNECTORSMQTT_WS_PORT: '', CONNECTORSMQTT_PORT: '1', ...ADDRESSES });
     expect(warnings).toEqual([expect.stringMatching(/WS_PORT .* does not close/)]);
+  });
+});
+
+describe('the older variables of TLS', () => {
+  const tlsOf = (api: string, name = 'server'): Variables => ({
+    [`${api}_SECURITY_TLS_MODE`]: 'tls',
+    [`${api}_SECURITY_CERT_FILE`]: `${name}.crt`,
+    [`${api}_SECURITY_KEY_FILE`]: `${name}.key`,
+  });
+
+  it.each([tlsOf('GRPC'), tlsOf('REST'), { ...tlsOf('GRPC'), ...tlsOf('REST') }])(
+    '%j turn TLS on',
+    async (environment) => {
+      const { config, warnings } = await read(environment);
+      expect(config.security).toMatchObject({ certFilename: 'server.crt', keyFilename: 'server.key' });
+      expect(warnings).toEqual([]);
+    },
+  );
+
+  it('take the certificate and the key of one API, and say so', async () => {
+    const { config, warnings } = await read({ ...tlsOf('REST', 'rest'), ...tlsOf('GRPC', 'grpc') });
+    expect(config.security).toMatchObject({ certFilename: 'grpc.crt', keyFilename: 'grpc.key' });
+    expect(warnings).toEqual([
+      expect.stringMatching(/GRPC_SECURITY_CERT_FILE counts/),
+      expect.stringMatching(/GRPC_SECURITY_KEY_FILE counts/),
+    ]);
+  });
+
+  it('say that an API without TLS gets it too', async () => {
+    const { warnings } = await read({ ...tlsOf('GRPC'), REST_SECURITY_TLS_MODE: 'none' });
+    expect(warnings).toEqual([expect.stringMatching(/REST_SECURITY_TLS_MODE .*SECURITY_ALLOW_PLAIN/)]);
+  });
+});
+
+it.each<[Variables, string[]]>([
+  [{ CONNECTORSMQTT_ENABLE: 'true' }, ['MQTT_MAPPING', 'AMQP10_DEFAULT_DIALECT']],
+  [
+    { CONNECTORS_AMQP10_DEFAULT_PATTERN: 'queues', CONNECTORS_MQTT_ENABLE: 'false' },
+    ['AMQP10_DEFAULT_DIALECT'],
+  ],
+  [{ CONNECTORS_GRPC_ENABLE: 'true', CONNECTORS_AMQP_AMQP10_ENABLE: 'false' }, ['MQTT_MAPPING']],
+  [{ CONNECTORSMQTT_MAPPING: 'standard', CONNECTORS_AMQP10_DEFAULT_DIALECT: 'rabbitmq' }, []],
+  [{ CONNECTORS_MQTT_ENABLE: 'true', CONNECTORS_AMQP10_ENABLE: 'true' }, []],
+])("warns with %j of the addresses that are not KubeMQ's: %j", async (environment, names) => {
+  const { warnings } = await read(environment);
+  expect(warnings.map((line) => /CONNECTORS_(\w+)=kubemq/.exec(line)?.[1])).toEqual(names);
+});
+
+describe("a volume at KubeMQ's path", () => {
+  const anonymous = `/var/lib/docker/volumes/${'5f'.repeat(32)}/_data`;
+  const named = '/var/lib/docker/volumes/messages/_data';
+
+  it.each<[Variables, string, boolean]>([
+    [{ '/store': named, '/data': anonymous }, '/data', true],
+    [{ '/kubemq/store': '/' }, '/data', true],
+    [{ '/store': named }, '/store-2', true],
+    [{ '/store': named, '/data': anonymous }, '/store/polymq', false],
+    [{ '/store': named, '/data': `${named}-2` }, '/data', false],
+    [{ '/data': anonymous }, '/data', false],
+  ])('with the mounts %j and the store in %s is worth a warning: %s', (mounts, path, warns) => {
+    const lines = Object.entries({ '/': '/', ...mounts }).map(
+      ([folder, source]) => `9 1 8:1 ${source} ${folder} rw - ext4 /dev/sda1 rw\n`,
+    );
+    expect(volumeWarnings(configFrom({ store: { path } }), lines.join(''))).toHaveLength(warns ? 1 : 0);
   });
 });

@@ -9,7 +9,9 @@ import {
   convertKafkaUser,
   convertLogLevel,
   decodeBase64,
+  fileIfTls,
   isGuardingFile,
+  isTlsOff,
   minutesToMs,
   oidcField,
   zeroAs,
@@ -25,6 +27,24 @@ const KAFKA_LOGIN: Guard = {
   when: 'if Kafka is served without a login',
   isOpen: ({ connectors: { kafka }, authentication }) =>
     kafka.enable && kafka.users.length === 0 && !authentication.enable,
+};
+
+const hasCertificate = ({ security }: Config): boolean => security.certFilename + security.certData !== '';
+
+const TLS: Guard = {
+  when: 'without a certificate',
+  isOpen: (config) => !hasCertificate(config),
+};
+
+const LOGIN: Guard = {
+  when: 'without `AUTHENTICATION_ENABLE`',
+  isOpen: ({ authentication }) => !authentication.enable,
+};
+
+const OLDER_TLS = {
+  convert: fileIfTls,
+  isGuard: true,
+  note: 'It counts if the `…_TLS_MODE` beside it is `tls`.',
 };
 
 const CONNECTION_LIMIT = zeroAs(1_000_000);
@@ -112,16 +132,6 @@ export const KUBEMQ_VARIABLES: Readonly<Record<string, readonly Row[]>> = {
       },
     ),
     unsupported(
-      'CONNECTORS*_{CREDENTIALS,CREDENTIALS_*,DEFAULT_PASS}',
-      'Polymq does not know this form of credentials. Create users with `polymq secure`.',
-      {
-        guard: {
-          when: 'without `AUTHENTICATION_ENABLE`, for a name that has no row of its own',
-          isOpen: ({ authentication }) => !authentication.enable,
-        },
-      },
-    ),
-    unsupported(
       'AUDIT_{ENABLE,RETENTION_HOURS,CLEANUP_INTERVAL_MINUTES}',
       "The audit log has fixed limits. `SECURITY_AUDIT_LOG` copies it to the broker's log.",
     ),
@@ -158,7 +168,7 @@ export const KUBEMQ_VARIABLES: Readonly<Record<string, readonly Row[]>> = {
     ),
     unsupported('CONNECTORS_HTTP_BASE_URL', 'The REST API does not need to know its public address.'),
     unsupported(
-      'QUEUE_MAX_{NUMBER_OF_MESSAGES,WAIT_TIMEOUT_SECONDS,EXPIRATION_SECONDS,DELAY_SECONDS,VISIBILITY_SECONDS} QUEUE_DEFAULT_{VISIBILITY_SECONDS,WAIT_TIMEOUT_SECONDS}',
+      'QUEUE_MAX_{NUMBER_OF_MESSAGES,NUMBER_OF_MESSAGE,WAIT_TIMEOUT_SECONDS,EXPIRATION_SECONDS,DELAY_SECONDS,VISIBILITY_SECONDS} QUEUE_DEFAULT_{VISIBILITY_SECONDS,WAIT_TIMEOUT_SECONDS}',
       "It is fixed at KubeMQ's default.",
     ),
     unsupported(
@@ -328,16 +338,16 @@ export const KUBEMQ_VARIABLES: Readonly<Record<string, readonly Row[]>> = {
     }),
     // As an alias, it would also move a broker that has ignored it so far away from its messages.
     unsupported(
-      'STORE_STORE_PATH',
+      'STORE_{STORE_PATH,DIR}',
       "Polymq cannot read KubeMQ's store. Give it a folder of its own with `STORE_PATH`.",
     ),
     unsupported(
-      'STORE_CLEAN_STORE',
+      'STORE_{CLEAN_STORE,CLEAN}',
       'A start never deletes messages. `STORE_ENGINE=memory` always starts empty.',
       { isSilent: isOff },
     ),
     unsupported(
-      'STORE_{MAX_PURGE_INACTIVE,IDLE_PRUNE_CUTOFF_HOURS}',
+      'STORE_{MAX_PURGE_INACTIVE,MAX_INACTIVITY_PURGE,IDLE_PRUNE_CUTOFF_HOURS}',
       'Messages are not deleted because their channel is idle.',
     ),
     unsupported(
@@ -358,16 +368,23 @@ export const KUBEMQ_VARIABLES: Readonly<Record<string, readonly Row[]>> = {
       'Nodes form a cluster through NATS. Without `STORE_ENGINE=nats` and `NATS_URL`, each is a separate broker.',
       { isSilent: isOff },
     ),
-    unsupported('HOST CLUSTER_{NAME,PORT}', 'Many programs use these names, so there is no warning.', {
-      isSilent: () => true,
-    }),
+    unsupported(
+      'HOST KUBEMQ_HOST CLUSTER_{ID,NAME,PORT}',
+      'Many programs use these names, so there is no warning.',
+      {
+        isSilent: () => true,
+      },
+    ),
   ],
   'Other features': [
     alias('LOG_LEVEL', 'LOG_LEVEL', {
       convert: convertLogLevel,
       note: '`trace`, `fatal` and the numbers 0 to 5 become the nearest level.',
     }),
-    unsupported('LOG_FILE_{ENABLE,PATH}', 'Polymq writes no log file. Collect the output of its process.'),
+    unsupported(
+      'LOG_FILE_{ENABLE,PATH} LOG_LOGGLY_*',
+      'Polymq writes no log file. Collect the output of its process.',
+    ),
     unsupported(
       'TELEMETRY_{ENABLE,SERVICE_NAME,TRACES_*,METRICS_*,EXPORTER_*}',
       'Spans go over HTTP to `OTEL_EXPORTER_OTLP_ENDPOINT`, and Prometheus reads `/metrics`.',
@@ -392,6 +409,42 @@ export const KUBEMQ_VARIABLES: Readonly<Record<string, readonly Row[]>> = {
     unsupported(
       'KUBEMQ_{TOKEN,LICENSE_KEY,LICENSE_DATA} LICENSE_KEY_{DATA,FILENAME} CONNECTORS_USAGE_REPORT_URL',
       'Polymq needs no licence key, and reports no usage.',
+    ),
+  ],
+  'Names from before 2020': [
+    alias('GRPC_SECURITY_CERT_FILE REST_SECURITY_CERT_FILE', 'SECURITY_CERT_FILENAME', OLDER_TLS),
+    alias('GRPC_SECURITY_KEY_FILE REST_SECURITY_KEY_FILE', 'SECURITY_KEY_FILENAME', OLDER_TLS),
+    unsupported(
+      'GRPC_SECURITY_TLS_MODE REST_SECURITY_TLS_MODE',
+      'All ports have TLS if there is a certificate, and none has it otherwise. Give the certificate and its key. `SECURITY_ALLOW_PLAIN` also admits clients without TLS.',
+      {
+        isSilent: (text, config) =>
+          isTlsOff(text) ? !hasCertificate(config) || config.security.allowPlain : hasCertificate(config),
+        guard: TLS,
+      },
+    ),
+    alias('KUBEMQ_LOG_LEVEL', 'LOG_LEVEL', { convert: (text) => convertLogLevel(text) ?? text }),
+    unsupported('KUBEMQ_PORT', "Clients use this name too. The admin port's is `API_PORT`.", {
+      isSilent: (text, config) => !isDeployed(config) || text === String(config.api.port),
+    }),
+    unsupported('STORE_MAX_SIZE', '`STORE_MAX_QUEUE_SIZE` limits each channel of the Events Store.'),
+    unsupported(
+      'METRICS_{DISABLE,TRACING_SAMPLE,PROMETHEUS_*,HONEYCOMB_*,AWS_*,DATADOG_*,JEAGER_*,STACKDRIVER_*,ZIPKIN_*}',
+      'Spans go over HTTP to `OTEL_EXPORTER_OTLP_ENDPOINT`, and Prometheus reads `/metrics`.',
+      { isSilent: (text, config) => isOff(text) || !isDeployed(config) },
+    ),
+  ],
+  // These come last, because the first pattern that matches a name counts.
+  'Any other name of these families': [
+    unsupported(
+      'CONNECTORS*_{CREDENTIALS,CREDENTIALS_*,DEFAULT_PASS,AUTH_*,SASL_*} API_AUTH_*',
+      'Polymq does not know this form of credentials. Create users with `polymq secure`.',
+      { isSilent: isOff, guard: LOGIN },
+    ),
+    unsupported(
+      'GRPC_SECURITY_* REST_SECURITY_* CONNECTORS*_{SECURITY_*,TLS_CERT*,TLS_KEY*,TLS_CA*,TLS_MODE,TLS_ENABLE*} API_TLS_*',
+      'Polymq does not know this setting of TLS. `SECURITY_CERT_FILENAME` and `SECURITY_KEY_FILENAME` turn TLS on for all ports.',
+      { isSilent: (text) => isOff(text) || isTlsOff(text), guard: TLS },
     ),
   ],
 };
