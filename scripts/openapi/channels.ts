@@ -6,6 +6,7 @@ import { eventsQuery } from '../../src/ops/api/channels/logs.js';
 import { newMessages, prefixQuery } from '../../src/ops/api/messages/message-json.js';
 import { settleBody } from '../../src/ops/api/queues/leases.js';
 import { deleteQuery, moveBody, peekQuery, purgeBody, receiveBody } from '../../src/ops/api/queues/queues.js';
+import { groupsQuery } from '../../src/ops/api/queues/groups.js';
 import { fromShape, named, query, type Topic } from './schema.js';
 
 const PREFIX = { prefix: 'Only names that begin with this.' };
@@ -38,6 +39,17 @@ export const QUEUES: Topic = {
       id: 'getQueue',
       summary: "Get a queue's counts",
       responses: { 200: ['The queue.', 'QueueStats'] },
+      errors: [404],
+    },
+    'GET /api/v1/queues/{channel}/groups': {
+      id: 'listMessageGroups',
+      summary: "List a queue's message groups, sessions or ordering keys, with what holds each up",
+      description: "It answers 503 while the queue's leader runs a release before 0.8.0.",
+      query: query(groupsQuery, {
+        search: 'Only the groups whose ids contain this text. The one with exactly this id comes first.',
+        max: 'The most groups to return.',
+      }),
+      responses: { 200: ['The groups that have messages or a lock.', 'MessageGroupList'] },
       errors: [404],
     },
     'DELETE /api/v1/queues/{channel}': {

@@ -19,6 +19,7 @@ import type { OwnBroker } from './own-broker.js';
 import type { SubscriberLag } from './log-types.js';
 import type { StorageQuotas } from './storage-quotas/storage-quotas.js';
 import type { NodeLeases } from './reclaim-types.js';
+import type { QueueGroups } from './group-types.js';
 import type { QueueSample, SubscriberSample } from './progress-types.js';
 import type { CallOutcomes } from './records/call-outcomes.js';
 
@@ -119,6 +120,8 @@ export interface OpenBroker extends OwnBroker {
   sampleQueue(name: ChannelName): QueueSample | undefined;
   /** The progress of the clients that subscribe to a log, by its real name. Empty without the leadership. */
   sampleSubscribers(log: ChannelName): readonly SubscriberSample[];
+  /** A queue's message groups, by its real name. Undefined without the queue or the leadership. */
+  groupsOf(name: ChannelName): QueueGroups | undefined;
   /** One for each client that subscribes to the log. */
   subscriberLags(log: ChannelName): readonly SubscriberLag[];
   /** Removes the messages of all queues and logs, all deduplication ids and all cached answers. Resolves when that is durable. */

@@ -7,6 +7,7 @@ import type { ChannelName } from './channel-name.js';
 import type { Commit, CommitResult, ParkedRequest } from './commit-types.js';
 import type { CoreContext } from './core-context.js';
 import { BrokerError } from './errors.js';
+import type { QueueGroups } from './group-types.js';
 import type { LiveTraffic } from './live/types.js';
 import type { GroupLocks } from './lock-types.js';
 import type { LogService } from './log/log-service.js';
@@ -56,6 +57,7 @@ import type { Snapshot } from './recovery/snapshot.js';
 import type { Inspection, InspectRequest } from './waiting-types.js';
 import { inspectGroups } from './queue/inspect/groups.js';
 import { inspect } from './queue/inspect/inspector.js';
+import { LiveQueueGroups } from './queue/inspect/queue-groups.js';
 import { LiveQueueSample } from './queue/inspect/sample.js';
 import type { QueueSample, SubscriberSample } from './progress-types.js';
 import type { NodeLeases } from './reclaim-types.js';
@@ -338,6 +340,14 @@ export class LocalBroker implements OpenBroker {
   sampleSubscribers(log: ChannelName): readonly SubscriberSample[] {
     const found = this.#core.leadership.held ? this.#logs.byName.get(log) : undefined;
     return [...(found?.subscriptions ?? [])].flatMap(({ sample }) => sample ?? []);
+  }
+
+  groupsOf(name: ChannelName): QueueGroups | undefined {
+    const queue = this.#core.leadership.held ? this.#core.queues.byName.get(name)?.groupedQueue : undefined;
+    return (
+      queue &&
+      new LiveQueueGroups(this.#core, queue, () => void this.#queues.dispatcher.sorterOf(queue)?.sort())
+    );
   }
 
   subscriberLags(log: ChannelName): readonly SubscriberLag[] {

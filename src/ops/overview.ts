@@ -2,6 +2,8 @@ import { inSlices } from '../base/slices.js';
 import type { BrokerStats } from '../core/broker.js';
 import type { Broker } from '../core/broker-api.js';
 import type { ChannelName } from '../core/channel-name.js';
+import type { QueueStats } from '../core/queue-stats-types.js';
+import { blockedOf, hasOrderedGroups, type MessageGroups } from './groups/message-groups.js';
 import type { MetricsSources } from './metrics.js';
 import type { Json } from './api/responses/json.js';
 
@@ -16,22 +18,30 @@ export type OverviewSources = Pick<
 };
 
 /** `broker` is the caller's view. The console polls this, so the queues are read in slices that let messages pass. */
-export async function overviewOf(sources: OverviewSources, broker: Broker): Promise<Json<'Overview'>> {
+export async function overviewOf(
+  sources: OverviewSources,
+  broker: Broker,
+  groups?: Pick<MessageGroups, 'factsOf'>,
+): Promise<Json<'Overview'>> {
   await broker.refresh([]);
   const names: ChannelName[] = [];
   await inSlices(broker.channelNames('queue'), (name) => names.push(name));
   await broker.refresh(names);
   const messages = sums([], STATES);
   const sinceStart = sums([], EVENTS);
+  const ordered: QueueStats[] = [];
   let [queues, logs] = [0, 0];
   await inSlices(names, (name) => {
     const stats = broker.queueStats(name);
     if (stats === undefined || sources.holdsState?.(stats) === true) return;
     queues++;
+    if (stats.ready > 0 && hasOrderedGroups(stats.settings)) ordered.push(stats);
     for (const key of STATES) messages[key] += stats[key];
     for (const key of EVENTS) sinceStart[key] += stats[key];
   });
   await inSlices(broker.channelNames('log'), () => logs++);
+  const facts = await groups?.factsOf(ordered);
+  const blocked = facts && ordered.reduce((sum, stats) => sum + (blockedOf(stats, facts) ?? 0), 0);
   const { resourceAlarm } = sources.stats();
   const { usedBytes, freeBytes } = sources.journal.space();
   const restartNeeded = sources.restartNeeded?.() ?? [];
@@ -39,7 +49,7 @@ export async function overviewOf(sources: OverviewSources, broker: Broker): Prom
     version: sources.version,
     uptimeSeconds: Math.floor(process.uptime()),
     queues,
-    messages,
+    messages: { ...messages, blocked },
     sinceStart,
     logs,
     connections: Object.fromEntries(

@@ -1,4 +1,6 @@
 // What the admin API and the broker's own background work ask of other nodes.
+import type { ChannelName } from '../core/channel-name.js';
+import type { GroupList, GroupQuery } from '../core/group-types.js';
 import { json, NOTHING, type Codec } from '../core/ports/service-codecs.js';
 import { declareService, type Call } from '../core/ports/services.js';
 import type { TallyReport } from '../core/storage-quotas/storage-quotas.js';
@@ -40,6 +42,22 @@ type ConnectionCall =
   | Call<{ readonly list: ConnectionQuery }, ConnectionPage>
   | Call<{ readonly close: string; readonly reason: string }, boolean>;
 
+/** What only a queue's leader knows of its message groups. */
+export interface GroupFacts {
+  /** Absent unless the groups are ordered. */
+  readonly blocked?: number | undefined;
+  /** Present if no message seems to have the queue's group header: how many were seen without it. */
+  readonly withoutHeader?: number | undefined;
+}
+
+/** A node answers only for the queues that it leads. */
+export type GroupsCall =
+  | Call<
+      { readonly ask: 'facts'; readonly queues: readonly ChannelName[] },
+      readonly (readonly [ChannelName, GroupFacts])[]
+    >
+  | Call<{ readonly ask: 'list'; readonly queue: ChannelName; readonly query: GroupQuery }, GroupList | null>;
+
 export type HistoryCall =
   | Call<{ readonly ask: 'points'; readonly key: string }, readonly Point[]>
   | Call<{ readonly ask: 'total'; readonly clientId: string }, readonly Point[]>
@@ -74,6 +92,9 @@ export const CONNECTIONS = declareService<ConnectionCall>({
   since: '0.7.0',
   ...fromMemory(),
 });
+
+/** Reads the message groups of a node's own queues. */
+export const GROUPS = declareService<GroupsCall>({ name: 'ops.groups', since: '0.8.0', ...fromMemory() });
 
 /** Reads the samples of a node's own partitions. */
 export const HISTORY = declareService<HistoryCall>({ name: 'ops.history', since: '0.7.0', ...fromMemory() });

@@ -168,6 +168,7 @@ async function resources(api: Api): Promise<void> {
   await api('POST /resources/{kind}/{id}/purge', 200, { ...orders, body: { inFlight: true } });
   await api('GET /resources/{kind}/{id}/history', 200, orders);
   await api('GET /history', 200);
+  await api('GET /queues/{channel}/groups', 200, { ...ORDERS, query: { max: 5 } });
   await api('GET /problems', 200, { query: { max: 50 } });
   await api('GET /topology', 200, { query: { max: 50 } });
   await api('DELETE /resources/{kind}/{id}', 204, { path: ['alias', 'other'] });

@@ -1,6 +1,7 @@
 import type { ResourceAdmin } from '../../ops/api/resources/resource-routes.js';
 import { ClusterUsage } from '../../ops/cluster-usage.js';
 import { Connections } from '../../ops/connections.js';
+import { MessageGroups, type MessageGroupParts } from '../../ops/groups/message-groups.js';
 import { ClusterHistory } from '../../ops/history/cluster-history.js';
 import { History, type HistoryParts } from '../../ops/history/history.js';
 import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.js';
@@ -14,7 +15,8 @@ import { Watches } from '../../ops/watch/watches.js';
 type Parts = HistoryParts &
   WatchParts &
   MonitorParts &
-  Omit<ResourceServiceParts, 'history' | 'findings'> & {
+  MessageGroupParts &
+  Omit<ResourceServiceParts, 'history' | 'findings' | 'groups'> & {
     readonly bus: NodeBus;
     readonly testApi: TestApi | undefined;
   };
@@ -23,6 +25,7 @@ export interface Administration {
   readonly resourceAdmin: ResourceAdmin;
   readonly connections: Connections;
   readonly clusterUsage: ClusterUsage;
+  readonly groups: MessageGroups;
   readonly watches: Watches;
   readonly problems: ProblemMonitor;
   readonly stop: () => void;
@@ -32,19 +35,26 @@ export interface Administration {
 export function startAdministration(parts: Parts): Administration {
   // With one partition, its leader has all channels and serves all connections.
   const bus = parts.placement.isPartitioned ? parts.bus : SINGLE_NODE;
-  const own = new History({ ...parts, holdsState: parts.events.holdsState });
+  const groups = new MessageGroups(parts, bus);
+  const own = new History({
+    ...parts,
+    holdsState: parts.events.holdsState,
+    onQueue: (stats) => void groups.watchHeader(stats),
+  });
   const history = new ClusterHistory(own, parts.gate, bus);
   const problems = new ProblemMonitor(parts, bus);
-  const service = new ResourceService({ ...parts, history, findings: () => problems.ofCluster() });
+  const service = new ResourceService({ ...parts, history, groups, findings: () => problems.ofCluster() });
   const watches = new Watches(parts, bus);
   parts.testApi?.onReset(() => own.clear());
   parts.testApi?.onReset(() => problems.clear());
+  parts.testApi?.onReset(() => groups.clear());
   void own.start();
   problems.start();
   return {
     resourceAdmin: { service, history },
     connections: new Connections(parts, bus),
     clusterUsage: new ClusterUsage(parts, bus),
+    groups,
     watches,
     problems,
     stop() {

@@ -15,7 +15,7 @@ import type { Backups } from '../../ops/backup/backups.js';
 import type { Readiness } from '../../ops/health.js';
 import { createMetrics, type MetricsSources } from '../../ops/metrics.js';
 import type { NodeBus } from '../../core/ports/node-bus.js';
-import type { QueueRoundParts } from '../../ops/problems/queue-rounds.js';
+import type { OpenBroker } from '../../core/broker-types.js';
 import type { RouteHost } from '../../ops/routes/host.js';
 import type { CertificateExpiry } from '../../ops/security/certificate-expiry.js';
 import type { Security } from '../../ops/security/security.js';
@@ -30,11 +30,12 @@ import type { ConnectorCredentials } from './credentials.js';
 import { NO_HOST } from '../../core/access/resource.js';
 
 /** The sources of the metrics, readiness and cluster status that the API port reports. */
-export type ApiSources = Pick<MetricsSources, 'broker' | 'stats' | 'journal' | 'cluster'> &
-  Pick<QueueRoundParts, 'partitions'> & {
-    readonly readiness: () => Readiness;
-    readonly partitionOf?: (target: RoutingTarget) => number;
-  };
+export type ApiSources = Pick<MetricsSources, 'broker' | 'stats' | 'journal' | 'cluster'> & {
+  /** The partitions that this node leads. */
+  readonly partitions: () => readonly OpenBroker[];
+  readonly readiness: () => Readiness;
+  readonly partitionOf?: (target: RoutingTarget) => number;
+};
 
 /** The public parts of `Serving` that the API port shows. */
 interface ServingNode {

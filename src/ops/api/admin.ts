@@ -33,6 +33,8 @@ import { protocolRoutes } from './broker/protocols.js';
 import { partitionRoutes } from './channels/partitions.js';
 import { publishRoutes } from './messages/publish.js';
 import { overviewOf, type OverviewSources } from '../overview.js';
+import type { MessageGroups } from '../groups/message-groups.js';
+import { groupRoutes } from './queues/groups.js';
 import { queueRoutes } from './queues/queues.js';
 import { limitRequestBodies } from './requests/request-bodies.js';
 import { resourceRoutes, type ResourceAdmin } from './resources/resource-routes.js';
@@ -87,6 +89,8 @@ export interface AdminOptions extends ApiAccess {
   /** Absent: there are no connection routes. */
   readonly connections?: Connections | undefined;
   readonly clusterUsage?: ClusterUsage | undefined;
+  /** Absent: blocked messages are not counted, and groups cannot be listed. */
+  readonly groups?: MessageGroups | undefined;
   /** Absent: refused sends leave no events. */
   readonly events?: MessageEvents | undefined;
   /** Absent: there are no trace routes. */
@@ -140,6 +144,8 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
   openApiRoute(app);
   aliasRoutes(app, clients, options.resources);
   queueRoutes(app, clients, options.resources, options.resourceAdmin?.service);
+  if (options.groups !== undefined)
+    groupRoutes(app, { clients, source: options.resources, groups: options.groups });
   await nextTurn();
   messageRoutes(app, { clients, source: options.resources, ids: options.ids });
   publishRoutes(app, clients, options.resources, options.resourceAdmin?.service);
@@ -183,7 +189,7 @@ function addStatus(app: Routes, clients: ApiClients, options: AdminOptions): voi
     return { outcome: (await requireCluster(options).finalize?.()) ?? 'not-needed' };
   });
   app.get('/api/v1/overview', async (request) => ({
-    ...(await overviewOf(options.overview, clients.brokerOf(request))),
+    ...(await overviewOf(options.overview, clients.brokerOf(request), options.groups)),
     cluster: await options.clusterUsage?.read(),
     // In production, Polymq is the real service, and the console need not warn.
     ...(options.testApi && { strictPoints: new Set(options.strict?.hits.map(({ point }) => point)).size }),

@@ -5,7 +5,7 @@ import type { Connector } from '../../connectors/kit/connector.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Placement } from '../../core/ports/placement.js';
-import type { StateQueueTest } from '../../core/queue-stats-types.js';
+import type { QueueStats, StateQueueTest } from '../../core/queue-stats-types.js';
 import {
   addSamples,
   EMPTY_SAMPLE,
@@ -34,6 +34,8 @@ export interface HistoryParts {
   readonly connectors: readonly Connector[];
   readonly routes?: Pick<Connector, 'takePublishCounts'>;
   readonly holdsState?: StateQueueTest;
+  /** Gets the stats of each queue that this node leads, in every round. */
+  readonly onQueue?: (stats: QueueStats) => void;
   /** Message time. */
   readonly clock: Clock;
   readonly log: Log;
@@ -212,6 +214,7 @@ export class History {
     round.channels++;
     const stats = !placement.owns({ queue: name }) ? undefined : broker.queueStats(name, true);
     if (stats?.channel !== name || this.#parts.holdsState?.(stats) === true) return;
+    this.#parts.onQueue?.(stats);
     const { ready, delayed, inFlight, sent, acknowledged, deadLettered } = stats;
     const isUnused = ready + delayed + inFlight + sent + acknowledged + deadLettered === 0;
     if (isUnused && !this.#series.queue.has(name)) return;

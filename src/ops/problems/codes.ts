@@ -186,6 +186,10 @@ export const STANDING = {
   'dead-letters-growing': MOVE_DEAD_LETTERS,
   unrouted: { advice: "Subscribe or bind a queue to it, or correct the publisher's address." },
   'route-waiting': { advice: 'Remove the cause. It then goes on by itself.' },
+  'group-header-missing': {
+    advice:
+      "Compare the queue's group header with the headers of a message, and correct the queue or its senders.",
+  },
   stray: { advice: 'Correct the name that its senders use.', action: 'move-message' },
 } as const satisfies Record<string, Remedy>;
 

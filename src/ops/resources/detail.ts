@@ -1,6 +1,7 @@
 import { showsChannel } from '../../connectors/kit/resources/resource-manager.js';
 import type { Resource, ResourceLink } from '../../connectors/kit/resources/resources.js';
 import type { Json } from '../api/responses/json.js';
+import { hasOrderedGroups } from '../groups/message-groups.js';
 import { ALIAS } from './aliases.js';
 import { Graph } from './graph.js';
 import { partitionDetails, readerDetails } from './partitions.js';
@@ -53,6 +54,7 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
   const aliases = showsChannel(resource)
     ? broker.aliases(broker.resolve(channel)).map(({ alias }) => alias)
     : [];
+  const settings = role === 'queue' ? view.parts.broker.queueStats(channel)?.settings : undefined;
   const receivers = role === 'queue' ? await receiversOf(view.parts.broker, channel) : undefined;
   return {
     ...view.summaryOf(resource),
@@ -65,6 +67,7 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
     ...(role === 'reader' && (await readerDetails(view, resource))),
     ...(role === 'queue' && (await sessionDetails(view, resource))),
     aliases: aliases.filter((alias) => alias !== channel),
+    hasOrderedGroups: settings && hasOrderedGroups(settings),
     watchChannel: hasMessages(view, resource) ? channel : undefined,
     consumers:
       (role === 'queue' ? view.parts.broker.queueStats(channel, true)?.activity?.receivers : undefined) ?? [],

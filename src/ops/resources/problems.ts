@@ -37,6 +37,13 @@ export function routeProblems(view: ResourceView, resource: Resource): readonly 
   return reason === undefined ? [] : [problem('route-waiting', `The ${type} '${name}' waits. ${reason}`)];
 }
 
+function headerProblems(view: ResourceView, queue: Resource): readonly Problem[] {
+  const missing = view.missingHeaderOf(queue);
+  if (missing === undefined) return [];
+  const message = `Its messages are not grouped: none of the ${missing.seen} that were looked at has the group header '${missing.header}'.`;
+  return [problem('group-header-missing', message)];
+}
+
 /** The one list of problems: what the nodes have found in their samples, and what a graph shows by itself. */
 export class Problems {
   readonly unreachableNodes: number;
@@ -129,7 +136,11 @@ export class Problems {
       .map(({ to, relation }) => missingTarget(to, relation === 'dead-letter'));
     for (const { carrier, to } of outgoing)
       if (carrier && !to.isMissing) problems.push(...routeProblems(this.#view, carrier));
-    if (node.resource !== undefined) problems.push(...routeProblems(this.#view, node.resource));
+    if (node.resource !== undefined)
+      problems.push(
+        ...routeProblems(this.#view, node.resource),
+        ...headerProblems(this.#view, node.resource),
+      );
     if (
       outgoing.length === 0 &&
       (stats.inRate ?? 0) > 0 &&

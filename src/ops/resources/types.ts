@@ -4,6 +4,7 @@ import type { Definition } from '../../connectors/kit/resources/resources.js';
 import type { Gatekeeper } from '../../core/access/gatekeeper.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { Placement } from '../../core/ports/placement.js';
+import type { MessageGroups } from '../groups/message-groups.js';
 import type { ClusterHistory } from '../history/cluster-history.js';
 import type { ClusterFindings } from '../problems/monitor.js';
 import type { ProtocolCatalog } from '../protocols.js';
@@ -17,6 +18,7 @@ export interface ResourceServiceParts {
   readonly open: () => Promise<ResourceManager>;
   readonly protocols: ProtocolCatalog;
   readonly history: ClusterHistory;
+  readonly groups: MessageGroups;
   readonly findings: () => Promise<ClusterFindings>;
   /** Message time. */
   readonly clock: Clock;

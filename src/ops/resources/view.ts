@@ -11,6 +11,9 @@ import {
 import type { Resource, ResourceLink, ResourceRouting } from '../../connectors/kit/resources/resources.js';
 import type { Client } from '../../core/access/gatekeeper.js';
 import type { ChannelName } from '../../core/channel-name.js';
+import type { QueueStats } from '../../core/queue-stats-types.js';
+import { blockedOf } from '../groups/message-groups.js';
+import type { GroupFacts } from '../services.js';
 import type { Rates } from '../history/series.js';
 import type { Json } from '../api/responses/json.js';
 import { aliasResources } from './aliases.js';
@@ -29,6 +32,7 @@ export class ResourceView {
   readonly manager: ResourceManager;
   readonly client: Client;
   readonly #host: string;
+  readonly #groupFacts = new Map<ChannelName, GroupFacts>();
   readonly #ratesOf: (key: string) => Rates;
 
   private constructor(
@@ -134,10 +138,29 @@ export class ResourceView {
     }
   }
 
-  /** In a cluster, fetches the counts of these resources for `statsOf`. */
+  /** Fetches what `statsOf` needs of these resources: the facts about their groups, and in a cluster their counts. */
   async refresh(resources: readonly Resource[]): Promise<void> {
     await Promise.all(resources.flatMap(({ flow }) => flow?.refresh?.() ?? []));
     await this.parts.broker.refresh([...new Set(resources.flatMap(channelsOf))]);
+    const queues: QueueStats[] = [];
+    await inSlices(resources, (resource) => {
+      const stats = this.#queueStatsOf(resource);
+      if (stats !== undefined && !this.#groupFacts.has(stats.channel)) queues.push(stats);
+    });
+    for (const [queue, facts] of await this.parts.groups.factsOf(queues)) this.#groupFacts.set(queue, facts);
+  }
+
+  #queueStatsOf({ role, channel, usesLog }: Resource): QueueStats | undefined {
+    return role === 'queue' && !usesLog ? this.parts.broker.queueStats(channel) : undefined;
+  }
+
+  /** The group header of a queue whose messages do not have it, if the caller may read them. */
+  missingHeaderOf(resource: Resource): { readonly header: string; readonly seen: number } | undefined {
+    const { channel } = resource;
+    const seen = resource.role === 'queue' ? this.#groupFacts.get(channel)?.withoutHeader : undefined;
+    if (seen === undefined || !this.client.may({ kind: 'queue', access: 'read', channel })) return undefined;
+    const header = this.#queueStatsOf(resource)?.settings.groupKey?.attribute;
+    return header === undefined ? undefined : { header, seen };
   }
 
   /** A reader's offsets in the topics that the caller may see. */
@@ -180,6 +203,7 @@ export class ResourceView {
     const idleMs = consumers > 0 ? 0 : since(activity?.lastReceiveAt);
     return {
       ready,
+      blocked: blockedOf(stats, this.#groupFacts),
       delayed,
       inFlight,
       deadLetters: this.#deadLettersOf(resource),

@@ -42,6 +42,7 @@ const backUp = step('POST /api/v1/backups', '', async (caller) => {
 const reads = (channel: string): Step[] => [
   api(`GET queues/${channel}/messages`),
   api(`GET queues/${channel}/browse`),
+  api(`GET queues/${channel}/groups`),
   api(`POST queues/${channel}/search`, {}),
   api(`POST queues/${channel}/purge`, {}),
   api(`POST queues/${channel}/delete-messages`, { filter: {} }),

@@ -4,6 +4,8 @@ import type * as api from './gen/responses.js';
 export type {
   LogEvent,
   Message,
+  MessageGroup,
+  MessageGroupList,
   MessageEvent as TraceEvent,
   Overview,
   Problem,

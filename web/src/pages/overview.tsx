@@ -2,6 +2,7 @@ import type { HistoryPoint, Overview, ProblemList, ResourceList } from '../api/t
 import { bytes, count, duration, nameOf, plural, rate } from '../lib/format.js';
 import { linkTo } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
+import { BlockedNote } from '../resources/groups.js';
 import { BACKLOG_COLUMNS } from '../resources/lists.js';
 import { ProblemAdvice } from '../resources/problem-advice.js';
 import { Chart, CHARTS } from '../ui/chart.js';
@@ -37,7 +38,13 @@ export function OverviewPage({ overview }: { readonly overview: Overview }) {
       <Facts
         look="figures"
         entries={[
-          ['Ready', count(messages.ready)],
+          [
+            'Ready',
+            <>
+              {count(messages.ready)}
+              <BlockedNote blocked={messages.blocked} href="#/queues?sort=ready&order=desc" />
+            </>,
+          ],
           ['In flight', count(messages.inFlight)],
           ['Delayed', count(messages.delayed)],
           ['Into queues', rate(latest?.inRate)],

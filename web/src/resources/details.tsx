@@ -1,3 +1,4 @@
+import type { ComponentChildren } from 'preact';
 import { resourcePath } from '../api/client.js';
 import type { Field, HistoryPoint, Related, ResourceDetail } from '../api/types.js';
 import { age, bytes, count, duration, moment, nameOf, rate } from '../lib/format.js';
@@ -11,6 +12,7 @@ import { Chart, CHARTS } from '../ui/chart.js';
 import { Copyable, JsonText } from '../ui/code.js';
 import { Card, Facts, TypeMark } from '../ui/layout.js';
 import { keyOf, labelOf } from './form-values.js';
+import { BlockedNote, groupsLink } from './groups.js';
 import { listOf } from './lists.js';
 import { Sessions } from './sessions.js';
 import type { Receiver } from '../api/gen/responses.js';
@@ -148,9 +150,15 @@ function Figures({ resource }: { readonly resource: ResourceDetail }) {
   const { stats, kind, subscriptions = stats.consumers } = resource;
   const titles = stateTitlesOf(kind);
   const isQueue = stats.ready !== undefined;
-  const figures: [string, string | undefined][] = isQueue
+  const figures: [string, ComponentChildren][] = isQueue
     ? [
-        [titles.ready, count(stats.ready)],
+        [
+          titles.ready,
+          <>
+            {count(stats.ready)}
+            <BlockedNote blocked={stats.blocked} href={groupsLink(resource)} />
+          </>,
+        ],
         [titles.inFlight, count(stats.inFlight)],
         [titles.delayed, count(stats.delayed)],
         ['Oldest', age(stats.oldestAgeMs)],

@@ -5,6 +5,7 @@ import { allKinds, presentationOf } from '../lib/protocols.js';
 import { linkTo } from '../lib/route.js';
 import { TypeMark } from '../ui/layout.js';
 import { Figure, type Column } from '../ui/table.js';
+import { BlockedNote, groupsLink } from './groups.js';
 
 const FILTER_CHARACTERS = 80;
 
@@ -17,6 +18,18 @@ export interface List {
 
 function figure(title: string, sort: string, show: (stats: Stats) => string): Column<Resource> {
   return { title, sort, look: 'number', show: ({ stats }) => <Figure text={show(stats)} /> };
+}
+
+function withBlocked(column: Column<Resource>): Column<Resource> {
+  return {
+    ...column,
+    show: (row) => (
+      <>
+        {column.show(row)}
+        <BlockedNote blocked={row.stats.blocked} href={groupsLink(row)} />
+      </>
+    ),
+  };
 }
 
 function minor(column: Column<Resource>): Column<Resource> {
@@ -49,7 +62,7 @@ const TYPE: Column<Resource> = {
   title: 'Type',
   show: (row) => <TypeMark of={row} />,
 };
-const READY = figure('Ready', 'ready', ({ ready }) => count(ready));
+const READY = withBlocked(figure('Ready', 'ready', ({ ready }) => count(ready)));
 const OLDEST = figure('Oldest', 'age', ({ oldestAgeMs }) => age(oldestAgeMs));
 const CONSUMERS = figure('Consumers', 'consumers', ({ consumers }) => count(consumers));
 
@@ -120,7 +133,7 @@ const FILTER: Column<Resource> = {
   },
 };
 
-const WAITING = figure('Backlog', 'backlog', ({ ready, lag }) => count(ready ?? lag));
+const WAITING = withBlocked(figure('Backlog', 'backlog', ({ ready, lag }) => count(ready ?? lag)));
 
 export const BACKLOG_COLUMNS = [NAME, TYPE, WAITING, minor(OLDEST), CONSUMERS];
 

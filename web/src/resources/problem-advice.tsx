@@ -1,31 +1,46 @@
 import type { Problem } from '../api/types.js';
 import { linkTo } from '../lib/route.js';
+import { groupsLink } from './groups.js';
 
-const PLACES = {
-  'move-message': { title: 'Open its messages', tab: 'messages' },
-  'reset-offsets': { title: 'Open its offsets', tab: '' },
-};
+interface Subject {
+  readonly kind: string;
+  readonly id?: string | undefined;
+}
 
-/** What to do about a problem, with a link to the page where it can be done. The resource's own page gives no `resource`. */
+/** The pages that show more of a problem or can end it, by their titles. */
+function placesOf(
+  { code, action, connection, groupId }: Problem,
+  { kind, id }: Subject,
+): readonly (readonly [string, string])[] {
+  const places: [string, string][] = [];
+  if (action === 'close-connection' && connection)
+    places.push(['Open the connection', linkTo('connections', connection.id)]);
+  if (id === undefined) return places;
+  if (code === 'group-blocked') places.push(['Open the group', groupsLink({ kind, id }, groupId)]);
+  if (action === 'move-message' || code === 'group-header-missing')
+    places.push(['Open its messages', linkTo(kind, id, { tab: 'messages' })]);
+  if (action === 'reset-offsets') places.push(['Open its offsets', linkTo(kind, id)]);
+  return places;
+}
+
+/** What to do about a problem, with links to the pages where it can be done. */
 export function ProblemAdvice({
-  problem: { advice, action, connection },
+  problem,
   resource,
 }: {
   readonly problem: Problem;
-  readonly resource: { readonly kind: string; readonly id?: string | undefined } | undefined;
+  readonly resource: Subject;
 }) {
-  if (action === 'close-connection')
-    return (
-      <>
-        {advice} {connection && <a href={linkTo('connections', connection.id)}>Open the connection</a>}
-      </>
-    );
+  const places = placesOf(problem, resource).filter(([, href]) => href !== location.hash);
   return (
     <>
-      {advice}{' '}
-      {action && resource?.id !== undefined && (
-        <a href={linkTo(resource.kind, resource.id, { tab: PLACES[action].tab })}>{PLACES[action].title}</a>
-      )}
+      {problem.advice}
+      {places.map(([title, href], index) => (
+        <span key={title}>
+          {index === 0 ? ' ' : ' · '}
+          <a href={href}>{title}</a>
+        </span>
+      ))}
     </>
   );
 }

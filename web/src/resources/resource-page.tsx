@@ -19,6 +19,7 @@ import { Alert, Await } from '../ui/states.js';
 import { DeleteDialog, MoveDialog, PauseDialog, PurgeDialog } from './action-dialogs.js';
 import { Details } from './details.js';
 import { CreateDialog, EditDialog } from './form-dialogs.js';
+import { Groups } from './groups.js';
 import { listOf } from './lists.js';
 import { ProblemAdvice } from './problem-advice.js';
 
@@ -89,7 +90,7 @@ export function ResourcePage(props: {
             </PageHeader>
             {resource.problems.map((problem, index) => (
               <Alert key={index}>
-                {problem.message} <ProblemAdvice problem={problem} resource={undefined} />
+                {problem.message} <ProblemAdvice problem={problem} resource={resource} />
               </Alert>
             ))}
             <Views resource={resource} fields={kind.fields} params={params} revision={revision} />
@@ -149,6 +150,7 @@ function Views({
   const views = [
     { tab: '', title: 'Overview' },
     ...(stored === undefined ? [] : [{ tab: 'messages', title: 'Messages', badge: count(stored) }]),
+    ...(resource.hasOrderedGroups === true ? [{ tab: 'groups', title: 'Groups' }] : []),
     ...(delayedTab === undefined ? [] : [{ tab: 'delayed', title: delayedTab }]),
     { tab: 'live', title: 'Live' },
     { tab: 'activity', title: 'Activity' },
@@ -178,6 +180,7 @@ function Views({
       {current === 'delayed' && (
         <MessageBrowser key={revision} kind={kind} onlyState="delayed" channel={channel} params={params} />
       )}
+      {current === 'groups' && <Groups kind={kind} channel={channel} search={params['search'] ?? ''} />}
       {current === 'live' && <LiveWatch channel={channel} isFixed />}
       {current === 'activity' && (
         <Card>

@@ -109,11 +109,13 @@ export function flowOf({ rate: perSecond = 0, backlog = 0 }: TopologyEdge): stri
 /** A node's backlog and rate in a few characters. */
 export function figuresOf({
   missing,
-  stats: { ready, inFlight = 0, delayed = 0, lag, inRate = 0, deadLetters = 0 },
+  stats: { ready, blocked = 0, inFlight = 0, delayed = 0, lag, inRate = 0, deadLetters = 0 },
 }: TopologyNode): string {
   if (lag !== undefined) return `lag ${compact(lag)}`;
   if (missing) return 'does not exist';
   if (deadLetters > 0) return `${compact((ready ?? 0) + inFlight + delayed)} + ${compact(deadLetters)} dead`;
+  if (blocked > 0)
+    return `${blocked === ready ? '' : `${compact((ready ?? 0) - blocked)} + `}${compact(blocked)} blocked`;
   // There is room for one count, and "0 ready" would make a queue look empty.
   const counts = Object.entries({ ready: ready ?? 0, 'in flight': inFlight, delayed });
   const [state, messages] = counts.find(([, one]) => one > 0) ?? ['ready', 0];

@@ -99,7 +99,13 @@ export function printList(
     { heading: 'NAME', value: (row) => row.name },
     ...statsColumns((row: (typeof resources)[number]) => row.stats),
     { heading: 'CONSUMERS', value: (row) => row.subscriptions ?? row.stats['consumers'] ?? '' },
-    ...Object.entries({ deadLetters: 'DEAD LETTERS', events: 'STORED', lag: 'LAG', backlog: 'BACKLOG' })
+    ...Object.entries({
+      blocked: 'BLOCKED',
+      deadLetters: 'DEAD LETTERS',
+      events: 'STORED',
+      lag: 'LAG',
+      backlog: 'BACKLOG',
+    })
       .filter(([name]) => resources.some(({ stats }) => name in stats))
       .map(([name, heading]) => ({
         heading,

@@ -11,6 +11,7 @@ const node = v.looseObject({
   name: v.string(),
   stats: v.looseObject({
     ready: v.optional(v.number()),
+    blocked: v.optional(v.number()),
     inRate: v.optional(v.number()),
     lag: v.optional(v.number()),
   }),
@@ -57,9 +58,10 @@ export function topologyCommand(program: Command, terminal: Terminal): void {
 function formatTopology({ nodes, edges, brokerProblems = [] }: v.InferOutput<typeof topology>): string {
   const labels = new Map(nodes.map(({ id, type, name }) => [id, `${type} ${name}`]));
   const lines = nodes.flatMap(
-    ({ id, type, name, stats: { ready = 0, inRate = 0, lag = 0 }, problems: found }) => {
+    ({ id, type, name, stats: { ready = 0, blocked = 0, inRate = 0, lag = 0 }, problems: found }) => {
       const stats = [
         ...(ready > 0 ? [`${ready} ready`] : []),
+        ...(blocked > 0 ? [`${blocked} of them blocked`] : []),
         ...(lag > 0 ? [`lag ${lag}`] : []),
         ...(inRate > 0 ? [`${inRate}/s`] : []),
       ];

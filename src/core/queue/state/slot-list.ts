@@ -103,6 +103,13 @@ export function* slotsOf(table: MessageTable, list: SlotList): Generator<number>
   for (let slot = list.head; slot >= 0; slot = table.next(slot)) yield slot;
 }
 
+/** Up to `max` slots from the end of a list, the last one first. */
+export function lastSlotsOf(table: MessageTable, list: SlotList, max: number): number[] {
+  const slots: number[] = [];
+  for (let slot = list.tail; slot >= 0 && slots.length < max; slot = prevOf(table, slot)) slots.push(slot);
+  return slots;
+}
+
 /** Merges lists that are sorted by sequence. */
 export function* slotsBySequence(table: MessageTable, lists: readonly SlotList[]): Generator<number> {
   const heads = lists.map(({ head }) => head).filter((head) => head !== NO_SLOT);

@@ -36,7 +36,15 @@ export const Overview = object({
   version: text(),
   uptimeSeconds: integer(),
   queues: integer(),
-  messages: object({ ...MESSAGE_COUNTS, bytes: integer() }),
+  messages: object({
+    ...MESSAGE_COUNTS,
+    blocked: v.optional(
+      integer(
+        "How many of `ready` wait behind a held message of their group, or for their session's receiver.",
+      ),
+    ),
+    bytes: integer(),
+  }),
   sinceStart: object(EVENT_COUNTS),
   logs: integer(),
   connections: map(integer(), 'Open connections of this node, by connector.'),

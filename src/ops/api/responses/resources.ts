@@ -40,6 +40,11 @@ export const Definition = v.pipe(
 export const ResourceStats = object(
   {
     ready: v.optional(integer()),
+    blocked: v.optional(
+      integer(
+        "Of a queue with ordered groups: how many of `ready` wait behind a held message of their group, or for their session's receiver. Absent if the queue's node cannot say.",
+      ),
+    ),
     delayed: v.optional(integer()),
     inFlight: v.optional(integer()),
     deadLetters: v.optional(integer('Of a queue with built-in dead-letter queues: the messages in them.')),
@@ -200,6 +205,9 @@ export const ResourceDetail = object({
   ),
   relatedTotal: integer('The number of related resources before the list was cut.'),
   aliases: list(text()),
+  hasOrderedGroups: v.optional(
+    boolean('Of a queue: `GET /queues/{channel}/groups` lists groups that keep their order.'),
+  ),
   watchChannel: v.optional(text('The `channel` with which its messages can be watched.')),
   consumers: list(object({ name: text('Empty if unknown.'), kind: choice(['consumer', 'receive']) })),
   receivers: v.optional(list(Receiver, "A queue's consumers and pollers. Absent if its node cannot say.")),

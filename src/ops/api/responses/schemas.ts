@@ -2,6 +2,7 @@
 // After a change, run `npm run generate -- openapi`.
 export * from './broker.js';
 export * from './channels.js';
+export * from './groups.js';
 export * from './messages.js';
 export * from './protocols.js';
 export * from './records.js';

@@ -439,6 +439,35 @@ export type MessageEvent = {
   /** How long the consumer held the message. */ readonly heldMs?: number;
   /** The producer's `traceparent` or X-Ray header. */ readonly traceContext?: string;
 };
+export type MessageGroup = {
+  /** The group id, session id, ordering key or header value. */ readonly id: string;
+  readonly ready: number;
+  readonly delayed: number;
+  readonly inFlight: number;
+  /** How many of `ready` wait behind `held`, or for the holder of `lock`. */ readonly blocked: number;
+  /** The age of its oldest ready or held message; 0 if there is none. */ readonly oldestAgeMs: number;
+  /** The group's first message that is in flight, or waits for its redelivery. */ readonly held?: {
+    readonly state: "in-flight" | "delayed";
+    /** Absent for a large message that is only on disk. */ readonly messageId?: string;
+    readonly deliveries: number;
+    /** When this delivery began. Without tracing, it is known only for the first. Unix time in milliseconds. */ readonly since?: number;
+    /** When its lease or its delay ends. Absent if it has no deadline. Unix time in milliseconds. */ readonly until?: number;
+    /** As in traces. Absent if the queue does not know it. */ readonly consumer?: string;
+    readonly connection?: ConsumerConnection;
+  };
+  /** Present while a receiver holds the session. */ readonly lock?: {
+    /** As in traces. Absent if the queue does not know it. */ readonly consumer?: string;
+    readonly connection?: ConsumerConnection;
+    /** Unix time in milliseconds. */ readonly until: number;
+  };
+};
+export type MessageGroupList = {
+  /** The protocol's word for a group, such as `session`. */ readonly term: string;
+  /** Those with the most blocked messages first, then those with the most ready ones. */ readonly groups: ReadonlyArray<MessageGroup>;
+  /** The number of matching groups before the list was cut. */ readonly total: number;
+  /** The ready messages that belong to no group. */ readonly ungrouped: number;
+  /** In an AMQP queue: the ready messages whose group the broker has not read yet. */ readonly unsorted: number;
+};
 export type MigrationAnswer = Readonly<Record<string, unknown>>;
 export type MoveResult = {
   readonly moved: number;
@@ -462,6 +491,7 @@ export type Overview = {
     readonly ready: number;
     readonly delayed: number;
     readonly inFlight: number;
+    /** How many of `ready` wait behind a held message of their group, or for their session's receiver. */ readonly blocked?: number;
     readonly bytes: number;
   };
   readonly sinceStart: {
@@ -742,6 +772,7 @@ export type ResourceDetail = {
   }>;
   /** The number of related resources before the list was cut. */ readonly relatedTotal: number;
   readonly aliases: ReadonlyArray<string>;
+  /** Of a queue: `GET /queues/{channel}/groups` lists groups that keep their order. */ readonly hasOrderedGroups?: boolean;
   /** The `channel` with which its messages can be watched. */ readonly watchChannel?: string;
   readonly consumers: ReadonlyArray<{
     /** Empty if unknown. */ readonly name: string;
@@ -871,6 +902,7 @@ export type ResourceSearchPage = {
 };
 /** Only the figures that apply to the kind are present. Rates are per second. */ export type ResourceStats = {
   readonly ready?: number;
+  /** Of a queue with ordered groups: how many of `ready` wait behind a held message of their group, or for their session's receiver. Absent if the queue's node cannot say. */ readonly blocked?: number;
   readonly delayed?: number;
   readonly inFlight?: number;
   /** Of a queue with built-in dead-letter queues: the messages in them. */ readonly deadLetters?: number;
