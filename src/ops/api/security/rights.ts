@@ -158,7 +158,7 @@ export const ADMIN_RIGHTS = {
   'POST /api/v1/aliases': CHANGE_ALIAS,
   'DELETE /api/v1/aliases/:alias': CHANGE_ALIAS,
   'GET /api/v1/queues/:channel': { needs: inPath('any'), audit: 'none' },
-  'GET /api/v1/queues/:channel/groups': { needs: inPath('read'), audit: 'none' },
+  'GET /api/v1/queues/:channel/groups': LOOK,
   'DELETE /api/v1/queues/:channel': DELETE_QUEUE,
 
   // Messages
