@@ -58,7 +58,7 @@ export class Features {
     // Transforms run first, so that the schema validates what subscribers will get.
     extensions.publishSteps.push(
       transformPublished(this.#sandbox, config.maxMessageBytes),
-      validatePublished(this.#schemas, catalog.projects),
+      validatePublished(this.#schemas, catalog.projects, services.strict),
     );
     extensions.deliverySteps.push(transformDelivered(this.#sandbox));
   }

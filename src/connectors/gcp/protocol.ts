@@ -59,6 +59,7 @@ import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosti
 import { peerSession } from '../kit/hosting/sessions.js';
 import { ACTIVITY_KIND } from './registry/records.js';
 import { refusingUndecodable } from './requests/undecodable.js';
+import { checkRestPublishStrictly } from './strict/request-rules.js';
 import { checkProjectStrictly } from './strict/resource-rules.js';
 
 export function loadProtocol(
@@ -167,6 +168,7 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
         : undefined,
       maxMessageBytes: config.maxMessageBytes,
       browsers: context,
+      checkPublishBody: (topic, bytes) => checkRestPublishStrictly(this.#services.strict, topic, bytes),
       onUnreadPublish: (topic, shown, error) =>
         reportUnread(context, shown, error, () => refusedPublish(catalog, topic, [])),
       bodies,

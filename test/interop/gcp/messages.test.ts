@@ -134,13 +134,6 @@ describe('publish', () => {
     ['a value of 1025 bytes', [{ data, attributes: { k: 'v'.repeat(1025) } }]],
     ['a reserved key', [{ data }, { data, attributes: { 'goog-x': '' } }]],
     ['an ordering key of 1025 bytes', [{ data, orderingKey: 'k'.repeat(1025) }]],
-    [
-      'two ordering keys',
-      [
-        { data, orderingKey: 'a' },
-        { data, orderingKey: 'b' },
-      ],
-    ],
     ['more than 10 MiB', [{ data: Buffer.alloc(10 * 1024 * 1024) }]],
     ['12 MB in two', [{ data: Buffer.alloc(6_000_000) }, { data: Buffer.alloc(6_000_000) }]],
   ])('of %s is refused as a whole', async (what, messages) => {
@@ -148,6 +141,13 @@ describe('publish', () => {
     await pair(id);
     await expect(publish(id, messages)).rejects.toMatchObject({ code: status.INVALID_ARGUMENT });
     expect(await pull(id)).toEqual([]);
+  });
+
+  it('of two ordering keys is refused as a whole', async () => {
+    await pair('two-keys');
+    const messages = ['a', 'b'].map((orderingKey) => ({ data, orderingKey }));
+    await expect(publish('two-keys', messages)).rejects.toMatchObject({ code: status.FAILED_PRECONDITION });
+    expect(await pull('two-keys')).toEqual([]);
   });
 
   it('of messages exactly at the limits is accepted', async () => {

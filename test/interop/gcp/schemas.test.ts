@@ -99,7 +99,7 @@ describe('schemas', () => {
     expect(again.revisionId).not.toBe(second.revisionId);
     await schemas.deleteSchemaRevision({ name: `${schemaName('revised')}@${again.revisionId}` });
     await expect(commit('revised', avro({ name: 'name', type: 'int' }))).rejects.toMatchObject({
-      code: status.INVALID_ARGUMENT,
+      code: status.FAILED_PRECONDITION,
     });
     const [third] = await schemas.rollbackSchema({
       name: schemaName('revised'),
@@ -131,7 +131,7 @@ describe('schemas', () => {
     await expect(
       schemas.deleteSchemaRevision({ name: `${schemaName('revised')}@${third.revisionId}` }),
     ).rejects.toMatchObject({
-      code: status.INVALID_ARGUMENT,
+      code: status.FAILED_PRECONDITION,
       details: 'Cannot delete last revision. Please use DeleteSchema.',
     });
   });

@@ -2,7 +2,7 @@ import { status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { urlOf } from '../../support/broker/server.js';
 import { startStrictServer } from '../../support/broker/strict.js';
-import { connectClients, subscriptionName, topicName } from './clients.js';
+import { connectClients, PROJECT, subscriptionName, topicName } from './clients.js';
 
 const INVALID = { code: status.INVALID_ARGUMENT };
 const topic = topicName('orders');
@@ -17,7 +17,17 @@ describe.each([true, false])('with strict mode %s', (isStrict) => {
     onTestFinished(() => clients.close());
     await clients.publisher.createTopic({ name: topic });
     await clients.subscriber.createSubscription({ name: subscription, topic });
-    return { ...server, ...clients };
+    const rest = async (method: string, path: string, json: object | string) => {
+      const body = typeof json === 'string' ? json : JSON.stringify(json);
+      const response = await fetch(`${urlOf(server.running, 'gcp')}/v1/projects/${PROJECT}/${path}`, {
+        method,
+        body,
+      });
+      const answer = (await response.json()) as { error?: object; revisionId?: string };
+      if (answer.error !== undefined) throw Object.assign(new Error(), answer.error);
+      return answer;
+    };
+    return { ...server, ...clients, rest };
   }
 
   it('checks the size of requests', async () => {
@@ -66,7 +76,7 @@ describe.each([true, false])('with strict mode %s', (isStrict) => {
   });
 
   it('checks the fields of topics and subscriptions', async () => {
-    const { publisher, subscriber, expectHit } = await start();
+    const { publisher, subscriber, expectHit, warned } = await start();
     const kmsKeyName = 'projects/p/locations/l/keyRings/r/cryptoKeys/k';
     const messageStoragePolicy = { allowedPersistenceRegions: ['europe-west1'] };
     await publisher.createTopic({ name: topicName('valid'), kmsKeyName, messageStoragePolicy });
@@ -80,7 +90,86 @@ describe.each([true, false])('with strict mode %s', (isStrict) => {
     const push = (attributes: Record<string, string>) =>
       subscriber.modifyPushConfig({ subscription, pushConfig: { attributes } });
     await push({ 'x-goog-version': 'v1' });
-    await expectHit('pubsub-push-attribute', push({ authorization: 'Bearer x' }), INVALID);
+    // Google accepts any attribute.
+    await push({ team: 'shop' });
+    expect(warned).toEqual(['pubsub-push-attribute']);
+  });
+
+  it('checks the prefix "goog" in any case', async () => {
+    const { publisher, subscriber, expectHit, warned } = await start();
+    const publish = (key: string) =>
+      publisher.publish({ topic, messages: [{ attributes: { a: '' } }, { attributes: { [key]: '1' } }] });
+    for (const key of ['googclient_traceparent', 'Goo', 'Good', 'aGoog']) await publish(key);
+    await publisher.createTopic({ name: topicName('Goods') });
+    expect(warned).toEqual([]);
+    const point = 'pubsub-reserved-prefix';
+    await expectHit(point, publish('GoogleId'), INVALID);
+    await expectHit(point, publisher.createTopic({ name: topicName('GoogleEvents') }), INVALID);
+    await expectHit(point, subscriber.createSubscription({ name: subscriptionName('gOOG'), topic }), INVALID);
+  });
+
+  it.each(['acknowledge', 'modifyAckDeadline', 'detach'] as const)(
+    'checks %s after a detach',
+    async (call) => {
+      const { publisher, subscriber, expectHit } = await start();
+      await publisher.publish({ topic, messages: [{ data: Buffer.from('m') }] });
+      const [{ receivedMessages }] = await subscriber.pull({ subscription, maxMessages: 1 });
+      const request = { subscription, ackIds: [receivedMessages![0]!.ackId!] };
+      await publisher.detachSubscription({ subscription });
+      const work =
+        call === 'detach' ? publisher.detachSubscription({ subscription }) : subscriber[call](request);
+      await expectHit('pubsub-detached', work, { code: status.FAILED_PRECONDITION });
+    },
+  );
+
+  it('checks the size of the JSON of a publish over REST', async () => {
+    const { rest, expectHit, warned } = await start();
+    const json = JSON.stringify({ messages: [{ data: 'eA==' }] });
+    const publish = (bytes: number) => rest('POST', 'topics/orders:publish', json.padEnd(bytes));
+    await publish(10 * 1024 * 1024);
+    expect(warned).toEqual([]);
+    await expectHit('pubsub-rest-publish-size', publish(10 * 1024 * 1024 + 1), {
+      status: 'INVALID_ARGUMENT',
+    });
+  });
+
+  it('checks that an Avro message in JSON has every field of a revision', async () => {
+    const { rest, subscriber, expectHit, warned } = await start();
+    const schemaOf = (...names: string[]) => {
+      const fields = names.map((name) => ({ name, type: 'int', default: 0 }));
+      return { type: 'AVRO', definition: JSON.stringify({ type: 'record', name: 'Order', fields }) };
+    };
+    const first = await rest('POST', 'schemas?schemaId=order', schemaOf('id'));
+    const second = await rest('POST', 'schemas/order:commit', { schema: schemaOf('id', 'count') });
+    const name = `projects/${PROJECT}/schemas/order`;
+    await rest('PUT', 'topics/typed', { schemaSettings: { schema: name, encoding: 'JSON' } });
+    await rest('PUT', 'subscriptions/typed', { topic: topicName('typed') });
+    const publish = (json: string) =>
+      rest('POST', 'topics/typed:publish', { messages: [{ data: btoa(json) }] });
+
+    await publish('{"id":1,"count":2}');
+    await publish('{"id":1}');
+    const [{ receivedMessages }] = await subscriber.pull({
+      subscription: subscriptionName('typed'),
+      maxMessages: 2,
+    });
+    expect(
+      receivedMessages!.map(({ message }) => message!.attributes!['googclient_schemarevisionid']),
+    ).toEqual([second.revisionId, first.revisionId]);
+    expect(warned).toEqual([]);
+
+    const refusal = (field: string) => ({
+      status: 'INVALID_ARGUMENT',
+      message: expect.stringContaining(`Field was not found in JSON object: ${field}.`) as unknown,
+      details: [{ reason: 'INVALID_JSON_AVRO_MESSAGE' }],
+    });
+    await expectHit('pubsub-avro-omitted-field', publish('{"count":2}'), refusal('id'));
+    const validating = rest('POST', 'schemas:validateMessage', {
+      name,
+      encoding: 'JSON',
+      message: btoa('{"id":1}'),
+    });
+    await expectHit('pubsub-avro-omitted-field', validating, refusal('count'));
   });
 
   it('checks IAM policies', async () => {

@@ -1,5 +1,5 @@
 import { GCP_LIMITS } from '../config.js';
-import { invalidArgument } from '../errors.js';
+import { invalidArgument, precondition } from '../errors.js';
 import type { TopicInfo } from '../registry/records.js';
 import type { PublishedMessage, PublishOutline, PublishRequestView } from '../wire/publish.js';
 
@@ -19,7 +19,7 @@ export function checkRequest(request: PublishRequestView, bytesMax: number): voi
   for (const message of messages) {
     checkMessage(message);
     if (message.orderingKey.length !== key.length || Buffer.compare(message.orderingKey, key) !== 0) {
-      throw invalidArgument(
+      throw precondition(
         'In a single publish request, all messages must have no ordering key or they must all have the same ordering key.',
       );
     }

@@ -41,6 +41,8 @@ export interface GatewayOptions extends BodyOptions {
   readonly controls?: ReadonlyMap<string, Page> | undefined;
   /** Undefined when authentication is off. */
   readonly check: CredentialCheck<GrpcStatus> | undefined;
+  /** Gets the size of each publish's JSON, and throws to refuse it. */
+  readonly checkPublishBody: (topic: string, bytes: number) => void;
   /** Told of each publish whose body is too large or malformed, which no handler sees. */
   readonly onUnreadPublish?: ((topic: string, shown: Shown, error: BrokerError) => void) | undefined;
 }
@@ -153,6 +155,7 @@ export class RestGateway {
     let request: unknown;
     try {
       const body = isEncoded(exchange) ? await decodedBody(exchange, this.#options) : exchange.body;
+      if (target.route.rpc === 'Publish') this.#options.checkPublishBody(value, body.length);
       const parts = { field, value, query, bodyField: target.route.body, body };
       const reading = this.#conversions.run(slice, body.length, readRequest(target, parts));
       request = reading instanceof Promise ? await reading : reading;

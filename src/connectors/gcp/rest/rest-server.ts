@@ -32,6 +32,7 @@ export interface RestServerOptions {
   readonly bodies: BodyBudget;
   /** Undefined when authentication is off. */
   readonly check: CredentialCheck<GrpcStatus> | undefined;
+  readonly checkPublishBody: GatewayOptions['checkPublishBody'];
   readonly onUnreadPublish?: GatewayOptions['onUnreadPublish'];
   readonly browsers: BrowserSettings;
   readonly clock: Clock;
@@ -63,6 +64,7 @@ export class RestServer {
       codecs: HOT_CODECS,
       pages,
       controls: options.controls,
+      checkPublishBody: options.checkPublishBody,
       onUnreadPublish: options.onUnreadPublish,
       bodies,
       check,

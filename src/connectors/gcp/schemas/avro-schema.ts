@@ -1,12 +1,12 @@
 import { StepBudget } from '../../../base/step-budget.js';
 import type { JsonWriter } from '../../kit/decoding/json-writer.js';
 import { checkAvroBinary } from '../../kit/schemas/avro-binary.js';
-import { avroDefaultProblem, avroJsonProblem } from '../../kit/schemas/avro-json.js';
+import { avroDefaultProblem, checkAvroJson } from '../../kit/schemas/avro-json.js';
 import { compileAvroNodes } from '../../kit/schemas/avro-compile.js';
 import type { AvroNode } from '../../kit/schemas/avro-node.js';
 import { resolutionProblem } from './avro-resolution.js';
 import { writeAvroJson } from '../../kit/schemas/avro-to-json.js';
-import type { CompiledSchema, DataEncoding, SchemaOrigin } from './compiled-schema.js';
+import type { CompiledSchema, DataEncoding, DataMatch, SchemaOrigin } from './compiled-schema.js';
 import { SCHEMA_LIMITS } from '../../kit/schemas/limits.js';
 import { type MessageData } from '../../kit/schemas/message-data.js';
 import { problemOf, SchemaError } from '../../kit/schemas/schema-error.js';
@@ -37,13 +37,14 @@ class AvroSchema implements CompiledSchema {
     this.#root = root;
   }
 
-  check(data: MessageData, encoding: DataEncoding): void {
+  check(data: MessageData, encoding: DataEncoding): DataMatch {
     if (encoding === 'BINARY') {
       checkAvroBinary(this.#root, data);
-      return;
+      return { omittedField: undefined };
     }
-    const problem = avroJsonProblem(this.#root, data.json().value, data.budget);
+    const { problem, omittedField } = checkAvroJson(this.#root, data.json().value, data.budget);
     if (problem !== undefined) throw new SchemaError(problem);
+    return { omittedField };
   }
 
   writeJson(data: Buffer, json: JsonWriter): void {

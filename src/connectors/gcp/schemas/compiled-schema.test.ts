@@ -68,6 +68,25 @@ describe('Avro', () => {
   });
   const record2 = (name: string) => ({ type: 'record', name: 'Inner', fields: [{ name, type: 'int' }] });
 
+  it.each([
+    ['{"a":1,"list":[{"x":1}],"map":{"k":{"x":1}},"maybe":{"Inner":{"x":1}},"unknown":1}', undefined],
+    ['{"list":[],"map":{},"maybe":null,"unknown":1}', 'a'],
+    ['{"a":1,"list":[{"x":1},{}],"map":{},"maybe":null}', 'list.1.x'],
+    ['{"a":1,"list":[],"map":{"k":{}},"maybe":null}', 'map.k.x'],
+    ['{"a":1,"list":[],"map":{},"maybe":{"Inner":{}}}', 'maybe.Inner.x'],
+  ])('finds the field that %s leaves to its default', (data, omittedField) => {
+    const inner = { type: 'record', name: 'Inner', fields: [{ name: 'x', type: 'int', default: 0 }] };
+    const schema = avro(
+      record(
+        { name: 'a', type: 'int', default: 0 },
+        { name: 'list', type: { type: 'array', items: inner } },
+        { name: 'map', type: { type: 'map', values: 'Inner' } },
+        { name: 'maybe', type: ['null', 'Inner'] },
+      ),
+    );
+    expect(schema.check(new MessageData(Buffer.from(data)), 'JSON')).toEqual({ omittedField });
+  });
+
   it('reads binary data to its end', () => {
     const schema = avro(record({ name: 'text', type: 'string' }, { name: 'count', type: 'long' }));
     const data = [2, 0x61, 0xfe, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01];

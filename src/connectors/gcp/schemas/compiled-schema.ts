@@ -13,6 +13,12 @@ export type DataEncoding = 'JSON' | 'BINARY';
 /** Limits on complexity apply to definitions in requests. A stored definition has been accepted before, and must open. */
 export type SchemaOrigin = 'request' | 'store';
 
+/** How data matches a schema. */
+export interface DataMatch {
+  /** The path of a field that Avro's JSON leaves to its default. Google refuses such data. */
+  readonly omittedField: string | undefined;
+}
+
 /** A compiled schema definition. Its methods have no side effects. */
 export interface CompiledSchema {
   readonly type: 'AVRO' | 'PROTOCOL_BUFFER';
@@ -20,7 +26,7 @@ export interface CompiledSchema {
    * Throws `SchemaError` if the data does not match the schema, and `StepLimitError` if its budget
    * is used up.
    */
-  check(data: MessageData, encoding: DataEncoding): void;
+  check(data: MessageData, encoding: DataEncoding): DataMatch;
   /**
    * Throws `SchemaError` if the schema is not a compatible successor of `before`, which has the
    * same type.

@@ -1,9 +1,11 @@
 import { StepLimitError } from '../../../base/step-budget.js';
+import type { StrictMode } from '../../../core/strict/strict-mode.js';
 import { invalidArgument } from '../errors.js';
+import { PUBSUB_POINTS } from '../strict/strict-points.js';
 import { status } from '../../../transport/grpc/status-codes.js';
 import { statusWithInfo } from '../requests/status-details.js';
 import type { Schema } from '../wire/gen/google/pubsub/v1/schema_pb.js';
-import { compileRecord, type CompiledSchema, type DataEncoding } from './compiled-schema.js';
+import { compileRecord, type CompiledSchema, type DataEncoding, type DataMatch } from './compiled-schema.js';
 import type { MessageData } from '../../kit/schemas/message-data.js';
 import type { DefinitionRecord } from './records.js';
 import { SchemaError } from '../../kit/schemas/schema-error.js';
@@ -28,15 +30,14 @@ export function compileRequested(schema: Schema): CompiledSchema {
   }
 }
 
-/** Validates data. Returns why it does not fit the schema; throws `invalid-argument` when the step budget is used up. */
-export function dataProblem(
+/** Validates data. Returns its match, or why it does not fit the schema. Throws `invalid-argument` when the step budget is used up. */
+export function matchData(
   schema: CompiledSchema,
   data: MessageData,
   encoding: DataEncoding,
-): string | undefined {
+): DataMatch | string {
   try {
-    schema.check(data, encoding);
-    return undefined;
+    return schema.check(data, encoding);
   } catch (caught) {
     if (caught instanceof SchemaError) return caught.message;
     if (!(caught instanceof StepLimitError)) throw caught;
@@ -44,6 +45,38 @@ export function dataProblem(
       `Cannot validate the messages against their schema: ${caught.message}. Send fewer or smaller messages in one request, or allow fewer revisions.`,
     );
   }
+}
+
+/** Whether the data fits the schema without its defaults. It counts as not fitting once the step budget is used up. */
+export function matchesWhole(schema: CompiledSchema, data: MessageData, encoding: DataEncoding): boolean {
+  try {
+    return schema.check(data, encoding).omittedField === undefined;
+  } catch (caught) {
+    if (caught instanceof SchemaError || caught instanceof StepLimitError) return false;
+    throw caught;
+  }
+}
+
+/** `revisionInfo` is empty if the schema is not a stored one. */
+export function checkMatchStrictly(
+  strict: StrictMode,
+  { omittedField }: DataMatch,
+  revisionInfo: string,
+): void {
+  if (omittedField === undefined) return;
+  const field = omittedField.slice(0, 200);
+  const schema = revisionInfo === '' ? 'the schema in a request' : `the schema '${revisionInfo}'`;
+  strict.hit(
+    PUBSUB_POINTS['pubsub-avro-omitted-field'],
+    revisionInfo || 'ValidateMessage',
+    `A message for ${schema} omits the field ${field}. Avro's JSON encoding needs every field, even one with a default.`,
+    (problem, label) =>
+      statusWithInfo(
+        status.INVALID_ARGUMENT,
+        `Invalid data in message: Field was not found in JSON object: ${field}.${label}`,
+        [{ reason: 'INVALID_JSON_AVRO_MESSAGE', metadata: { message: problem, revisionInfo } }],
+      ),
+  );
 }
 
 const FORMATS = { AVRO: 'AVRO', PROTOCOL_BUFFER: 'PROTO' } as const;

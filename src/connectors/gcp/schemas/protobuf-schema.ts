@@ -23,7 +23,7 @@ import {
 } from '@bufbuild/protobuf/wkt';
 import type { JsonWriter } from '../../kit/decoding/json-writer.js';
 import { protobufjs } from '../../kit/on-demand.js';
-import type { CompiledSchema, DataEncoding, SchemaOrigin } from './compiled-schema.js';
+import type { CompiledSchema, DataEncoding, DataMatch, SchemaOrigin } from './compiled-schema.js';
 import { SCHEMA_LIMITS } from '../../kit/schemas/limits.js';
 import type { MessageData } from '../../kit/schemas/message-data.js';
 import { checkProtobufBinary, isRequired } from '../../kit/schemas/protobuf-binary.js';
@@ -91,10 +91,10 @@ class ProtobufSchema implements CompiledSchema {
     }
   }
 
-  check(data: MessageData, encoding: DataEncoding): void {
+  check(data: MessageData, encoding: DataEncoding): DataMatch {
     if (encoding === 'BINARY') {
       checkProtobufBinary(this.#message, data, this.#mayRequireFields);
-      return;
+      return { omittedField: undefined };
     }
     const { text, value } = data.json();
     data.budget.spend(text.length >> 2);
@@ -106,6 +106,7 @@ class ProtobufSchema implements CompiledSchema {
     } catch (error) {
       throw new SchemaError(problemOf(error));
     }
+    return { omittedField: undefined };
   }
 
   writeJson(data: Buffer, json: JsonWriter): void {

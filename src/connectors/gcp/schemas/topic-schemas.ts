@@ -1,13 +1,14 @@
 import { Slice } from '../../../base/slices.js';
 import type { StepBudget } from '../../../base/step-budget.js';
 import { BrokerError } from '../../../core/errors.js';
+import type { StrictMode } from '../../../core/strict/strict-mode.js';
 import { invalidArgument } from '../errors.js';
 import type { PublishStep, ResourceCheck } from '../extensions.js';
 import type { SchemaSettings, Topic } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import { attributeView } from '../wire/attribute-view.js';
 import type { AttributeView, PublishedMessage } from '../wire/publish.js';
 import { dataEncoding, type CompiledSchema, type DataEncoding } from './compiled-schema.js';
-import { dataProblem, invalidData } from './problems.js';
+import { checkMatchStrictly, invalidData, matchData, matchesWhole } from './problems.js';
 import { MessageData, validationBudget } from '../../kit/schemas/message-data.js';
 import type { Projects } from '../names/projects.js';
 import { DELETED_SCHEMA, parseSchemaName, SCHEMA_ATTRIBUTES } from './names.js';
@@ -44,7 +45,7 @@ const UNSLICED_STEPS = 10_000;
  * Validates every message of a Publish, and adds attributes that name the matching revision. One
  * invalid message refuses the whole request.
  */
-export function validatePublished(schemas: SchemaStore, projects: Projects): PublishStep {
+export function validatePublished(schemas: SchemaStore, projects: Projects, strict: StrictMode): PublishStep {
   return async ({ id: topicId, resource }, messages) => {
     const settings = resource.schemaSettings;
     if (settings === undefined) return messages;
@@ -65,11 +66,14 @@ export function validatePublished(schemas: SchemaStore, projects: Projects): Pub
         attributes: schemaAttributes({ name: settings.schema, encoding, revision }),
       });
     }
-    const budget = validationBudget(messages.reduce((sum, message) => sum + (message?.data.length ?? 0), 0));
+    const bytes = messages.reduce((sum, message) => sum + (message?.data.length ?? 0), 0);
+    const budget = validationBudget(bytes);
+    const searchBudget = validationBudget(bytes);
+    const validation = { id, encoding, candidates, budget, searchBudget, strict };
     const valid: (PublishedMessage | undefined)[] = [];
     for (const message of messages) {
-      if (budget.spent > UNSLICED_STEPS && slice.isSpent()) await slice.next();
-      valid.push(message && checked(message, { id, encoding, candidates, budget }));
+      if (budget.spent + searchBudget.spent > UNSLICED_STEPS && slice.isSpent()) await slice.next();
+      valid.push(message && checked(message, validation));
     }
     return valid;
   };
@@ -80,25 +84,39 @@ interface Candidate {
   readonly attributes: readonly AttributeView[];
 }
 
-function checked(
-  message: PublishedMessage,
-  parts: {
-    readonly id: string;
-    readonly encoding: DataEncoding;
-    readonly candidates: readonly Candidate[];
-    readonly budget: StepBudget;
-  },
-): PublishedMessage {
-  const { id, encoding, candidates, budget } = parts;
-  const data = new MessageData(message.data, budget);
+interface Validation {
+  readonly id: string;
+  readonly encoding: DataEncoding;
+  /** The newest first. */
+  readonly candidates: readonly Candidate[];
+  readonly budget: StepBudget;
+  /** For finding a better revision for a message that is valid already, which must not use up the budget of the other messages. */
+  readonly searchBudget: StepBudget;
+  readonly strict: StrictMode;
+}
+
+function checked(message: PublishedMessage, validation: Validation): PublishedMessage {
+  const { attributes } = matchingRevision(message.data, validation);
+  return { ...message, attributes: [...message.attributes.filter(isNotSchemaAttribute), ...attributes] };
+}
+
+/** Prefers a revision whose fields the data all has, because a subscriber decodes the data with the revision that is named. */
+function matchingRevision(bytes: Uint8Array, validation: Validation): Candidate {
+  const { id, encoding, candidates, budget, searchBudget, strict } = validation;
+  const data = new MessageData(bytes, budget);
   let problem: string | undefined;
-  for (const { schema, attributes } of candidates) {
-    const found = dataProblem(schema, data, encoding);
-    if (found === undefined) {
-      return { ...message, attributes: [...message.attributes.filter(isNotSchemaAttribute), ...attributes] };
+  for (const [index, candidate] of candidates.entries()) {
+    const match = matchData(candidate.schema, data, encoding);
+    if (typeof match === 'string') {
+      // Report the problem of the newest revision, which is the most useful to the publisher.
+      problem ??= match;
+      continue;
     }
-    // Report the problem of the newest revision, which is the most useful to the publisher.
-    problem ??= found;
+    if (match.omittedField === undefined) return candidate;
+    const searched = new MessageData(bytes, searchBudget);
+    const older = candidates.slice(index + 1).find(({ schema }) => matchesWhole(schema, searched, encoding));
+    if (older === undefined) checkMatchStrictly(strict, match, id);
+    return older ?? candidate;
   }
   const schema = candidates[0]?.schema;
   if (schema === undefined)

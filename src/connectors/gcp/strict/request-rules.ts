@@ -1,21 +1,69 @@
 /** What Google refuses of a request. */
 import type { StrictMode } from '../../../core/strict/strict-mode.js';
+import { precondition } from '../errors.js';
+import type { PublishRequestView } from '../wire/publish.js';
 import type { AckIdList } from '../wire/acknowledge.js';
+import type { Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
 import type { Policy } from '../wire/gen/google/iam/v1/policy_pb.js';
 import { PUBSUB_POINTS as POINTS } from './strict-points.js';
 
 const PUBLISH_BYTES_MAX = 10_000_000;
+const REST_PUBLISH_BYTES_MAX = 10 * 1024 * 1024;
 const ACK_REQUEST_BYTES_MAX = 512 * 1024;
 const POLICY_LIMITS = { membersMax: 1_500, groupsMax: 250 } as const;
 const CONDITIONAL_POLICY_VERSION = 3;
 const MEMBER = /^(?:allUsers$|allAuthenticatedUsers$|[A-Za-z]+:.)/;
 
-export function checkPublishStrictly(strict: StrictMode, topic: string, bytes: number): void {
+/** Whether a name begins with `goog` in another case than the lower one, which has its own rules in every mode. */
+export function hasReservedPrefix(name: string): boolean {
+  return /^goog/i.test(name) && !name.startsWith('goog');
+}
+
+export function checkPublishStrictly(strict: StrictMode, request: PublishRequestView): void {
+  const { topic, bytes } = request;
+  // A request has no outline if one of its attribute keys begins with "goog" in any case.
+  if (request.outline === undefined) checkAttributeKeys(strict, request);
   if (bytes > PUBLISH_BYTES_MAX)
     strict.hit(
       POINTS['pubsub-publish-size'],
       topic,
       `The value for request_size is too large. You passed ${bytes} in the request, but the maximum value is ${PUBLISH_BYTES_MAX}. The topic is ${topic}.`,
+    );
+}
+
+function checkAttributeKeys(strict: StrictMode, { topic, messages }: PublishRequestView): void {
+  for (const { attributes } of messages) {
+    const reserved = attributes.find(({ key }) =>
+      hasReservedPrefix(String.fromCharCode(...key.subarray(0, 4))),
+    );
+    if (reserved === undefined) continue;
+    strict.hit(
+      POINTS['pubsub-reserved-prefix'],
+      topic,
+      `A message to ${topic} has the attribute ${Buffer.from(reserved.key).toString()}. A key must not begin with "goog" in any case.`,
+    );
+    return;
+  }
+}
+
+/** `bytes` is the size of the JSON, after decompression. */
+export function checkRestPublishStrictly(strict: StrictMode, topic: string, bytes: number): void {
+  if (bytes > REST_PUBLISH_BYTES_MAX)
+    strict.hit(
+      POINTS['pubsub-rest-publish-size'],
+      topic,
+      `Request payload size exceeds the limit: ${REST_PUBLISH_BYTES_MAX} bytes. The JSON of a publish to ${topic} has ${bytes}.`,
+    );
+}
+
+/** For the calls that otherwise do nothing on a detached subscription. */
+export function checkAttachedStrictly(strict: StrictMode, { name, detached }: Subscription): void {
+  if (detached)
+    strict.hit(
+      POINTS['pubsub-detached'],
+      name,
+      `The subscription ${name} is detached from its topic.`,
+      (problem) => precondition(problem),
     );
 }
 

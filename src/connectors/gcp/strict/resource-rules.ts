@@ -5,6 +5,7 @@ import { VERSION_ATTRIBUTE } from '../push/push-endpoint.js';
 import { SNAPSHOT_KIND } from '../registry/records.js';
 import type { GcpServices } from '../services.js';
 import type { Subscription, Topic } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import { hasReservedPrefix } from './request-rules.js';
 import { PUBSUB_POINTS as POINTS } from './strict-points.js';
 
 const COUNTS_MAX = { topics: 10_000, subscriptions: 10_000, snapshots: 5_000 } as const;
@@ -28,6 +29,15 @@ function checkCount(
     );
 }
 
+function checkNewId(strict: StrictMode, name: string): void {
+  if (hasReservedPrefix(name.slice(name.lastIndexOf('/') + 1)))
+    strict.hit(
+      POINTS['pubsub-reserved-prefix'],
+      name,
+      `The id of ${name} must not begin with "goog" in any case.`,
+    );
+}
+
 /** `before` is undefined for a new topic. */
 export function checkTopicStrictly(
   { strict, catalog }: GcpServices,
@@ -42,6 +52,7 @@ export function checkTopicStrictly(
       `The kms_key_name of ${name} must have the form projects/*/locations/*/keyRings/*/cryptoKeys/*.`,
     );
   if (before !== undefined) return;
+  checkNewId(strict, name);
   if (messageStoragePolicy?.allowedPersistenceRegions.length === 0)
     strict.hit(
       POINTS['pubsub-storage-policy'],
@@ -64,9 +75,10 @@ export function checkSubscriptionStrictly(
     strict.hit(
       POINTS['pubsub-push-attribute'],
       name,
-      `The push_config of ${name} has the attribute ${unknown.slice(0, 100)}. The only supported one is ${VERSION_ATTRIBUTE}.`,
+      `The push_config of ${name} has the attribute ${unknown.slice(0, 100)}. Only ${VERSION_ATTRIBUTE} has an effect.`,
     );
   if (before !== undefined) return;
+  checkNewId(strict, name);
   checkCount(strict, projectOf(name), 'subscriptions', catalog.countBeside(name));
   checkCount(
     strict,

@@ -4,12 +4,37 @@ const QUOTAS = '[Quotas](https://cloud.google.com/pubsub/quotas#resource_limits)
 const PROTOS = 'https://github.com/googleapis/googleapis/blob/master/google';
 const PUBSUB_PROTO = `[pubsub.proto](${PROTOS}/pubsub/v1/pubsub.proto)`;
 const POLICY_PROTO = `[policy.proto](${PROTOS}/iam/v1/policy.proto)`;
+const MEASURED = '[Measurements](https://github.com/kmoneil/zig-gcp/tree/main/docs/pubsub)';
 
 export const PUBSUB_POINTS = strictPoints('Pub/Sub', {
   'pubsub-publish-size': {
     rule: 'A publish request can have 10,000,000 bytes.',
     otherwise: 'It can have 10 MiB, or `CONNECTORS_PUB_SUB_MAX_MESSAGE_BYTES`.',
     source: QUOTAS,
+  },
+  'pubsub-rest-publish-size': {
+    level: 'optional',
+    rule: 'The JSON of a publish request over REST can have 10 MiB, which is about 7.8 MB of data.',
+    otherwise: 'Only the size without JSON and Base64 counts.',
+    source: MEASURED,
+  },
+  'pubsub-avro-omitted-field': {
+    level: 'optional',
+    rule: 'An Avro message in JSON must have every field of one of the allowed revisions, even the fields with a default.',
+    otherwise: 'A field with a default can be left out.',
+    source: "[Avro's specification](https://avro.apache.org/docs/1.11.1/specification/#schema-record)",
+  },
+  'pubsub-reserved-prefix': {
+    level: 'optional',
+    rule: 'An attribute key, or the id of a new topic or subscription, cannot begin with `Goog`, `GOOG` or any other spelling of `goog`.',
+    otherwise: 'Only `goog` in lower case is refused.',
+    source: MEASURED,
+  },
+  'pubsub-detached': {
+    level: 'optional',
+    rule: 'On a detached subscription, `Acknowledge`, `ModifyAckDeadline` and `DetachSubscription` fail with `FAILED_PRECONDITION`.',
+    otherwise: 'They have no effect.',
+    source: MEASURED,
   },
   'pubsub-ack-request-size': {
     rule: 'An `Acknowledge` or `ModifyAckDeadline` request can have 512 KiB.',
@@ -44,7 +69,8 @@ export const PUBSUB_POINTS = strictPoints('Pub/Sub', {
     source: PUBSUB_PROTO,
   },
   'pubsub-push-attribute': {
-    rule: 'The only attribute of a `push_config` is `x-goog-version`.',
+    level: 'warning',
+    rule: 'The only attribute of a `push_config` is `x-goog-version`. Google documents no other, but accepts them.',
     otherwise: 'Other attributes are stored and have no effect.',
     source: PUBSUB_PROTO,
   },

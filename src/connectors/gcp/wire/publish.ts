@@ -58,8 +58,14 @@ const RESPONSE_MESSAGE_IDS = tagOf(1, WIRE_LENGTH);
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 const NO_ATTRIBUTES: readonly AttributeView[] = [];
 
-/** The first bytes of the attribute keys that are refused or dropped, and of a few others. */
-const SPECIAL_KEY_PREFIXES = [Buffer.from('goog').readInt32BE(), Buffer.from('_pub').readInt32BE()];
+const RESERVED_KEY_PREFIX = Buffer.from('goog').readInt32BE();
+const DROPPED_KEY_PREFIX = Buffer.from('_pub').readInt32BE();
+const LOWER_CASE_BITS = 0x20202020;
+
+/** Whether these are the first four bytes of an attribute key that may be refused or dropped. */
+function isSpecialKeyPrefix(prefix: number): boolean {
+  return (prefix | LOWER_CASE_BITS) === RESERVED_KEY_PREFIX || prefix === DROPPED_KEY_PREFIX;
+}
 
 export function decodePublishRequest(bytes: Uint8Array): PublishRequestView {
   return outlinePublishRequest(bytes) ?? decodeEachMessage(bytes);
@@ -166,7 +172,7 @@ function skipPlainAttribute(reader: ProtobufReader, { largest }: PublishOutline)
     } else reader.skip(tag);
   }
   reader.leave(outerEnd);
-  if (keyLength >= 4 && SPECIAL_KEY_PREFIXES.includes(reader.buffer.readInt32BE(keyStart))) return false;
+  if (keyLength >= 4 && isSpecialKeyPrefix(reader.buffer.readInt32BE(keyStart))) return false;
   largest.keyBytes = Math.max(largest.keyBytes, keyLength);
   largest.valueBytes = Math.max(largest.valueBytes, valueLength);
   return keyLength > 0;

@@ -9,20 +9,30 @@ const LONG_BOUND = 2 ** 63;
 /** Steps for one key of an object. */
 const KEY_STEPS = 8;
 
-/**
- * Why a JSON value is not of the type in Avro's JSON encoding, or undefined: unions as `{"string": "x"}`, bytes as strings of
- * the characters U+0000 to U+00FF. Fields with a default may be missing; those the schema does not name are ignored.
- */
-export function avroJsonProblem(type: AvroNode, value: unknown, budget: StepBudget): string | undefined {
-  return new Walk(budget, false).problem(type, value);
+export interface AvroJsonVerdict {
+  /** Why the value is not of the type. */
+  readonly problem: string | undefined;
+  /** The path of the first missing field that has a default. Avro requires that field too, because a default serves only readers. */
+  readonly omittedField: string | undefined;
 }
 
-/** The same for a field's default, where a union has a bare value of its first branch. */
+/**
+ * Checks a value in Avro's JSON encoding: unions as `{"string": "x"}`, bytes as strings of the characters U+0000 to U+00FF.
+ * Fields that the schema does not name are ignored.
+ */
+export function checkAvroJson(type: AvroNode, value: unknown, budget: StepBudget): AvroJsonVerdict {
+  const walk = new Walk(budget, false);
+  const problem = walk.problem(type, value);
+  return { problem, omittedField: walk.omittedField };
+}
+
+/** Why a field's default is not of the type, or undefined. In a default, a union has a bare value of its first branch. */
 export function avroDefaultProblem(type: AvroNode, value: unknown, budget: StepBudget): string | undefined {
   return new Walk(budget, true).problem(type, value);
 }
 
 class Walk {
+  omittedField: string | undefined;
   readonly #budget: StepBudget;
   readonly #isDefault: boolean;
   /**
@@ -86,15 +96,20 @@ class Walk {
   #object(type: AvroNode, value: Record<string, unknown>): string | undefined {
     const keys = Object.keys(value);
     this.#budget.spend(keys.length * KEY_STEPS);
+    let known = 0;
     let required = 0;
     for (const key of keys) {
       const field = type.fields.get(key);
+      if (field !== undefined) known++;
       if (field !== undefined && field.defaultJson === undefined) required++;
       const inner = field?.type ?? type.types[0];
       const problem = inner === undefined ? undefined : this.#below(key, inner, value[key]);
       if (problem !== undefined) return problem;
     }
-    if (required === type.requiredCount) return undefined;
+    if (required === type.requiredCount) {
+      if (known < type.fields.size) this.omittedField ??= this.#firstOmitted(type, value);
+      return undefined;
+    }
     this.#budget.spend(type.fields.size);
     for (const [name, { defaultJson }] of type.fields) {
       if (defaultJson !== undefined || Object.hasOwn(value, name)) continue;
@@ -102,6 +117,12 @@ class Walk {
       break;
     }
     return 'the field is missing';
+  }
+
+  #firstOmitted(type: AvroNode, value: Record<string, unknown>): string | undefined {
+    for (const name of type.fields.keys())
+      if (!Object.hasOwn(value, name)) return [...this.#path, name].join('.');
+    return undefined;
   }
 
   #union(type: AvroNode, value: unknown): string | undefined {

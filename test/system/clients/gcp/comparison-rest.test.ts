@@ -132,7 +132,8 @@ const DIFFERENCES: Readonly<Record<string, string>> = {
   'list schemas': "Google's default view has no definitions",
   'commit an incompatible one': 'Google refuses it',
   'list the revisions': 'those that were refused are not there, and the newest comes first',
-  'validate one that lacks a field with a default': 'a default stands for the field, as Avro means it',
+  'validate one that lacks a field with a default':
+    'only the strict point pubsub-avro-omitted-field refuses it',
   'publish to it': 'what is missing is no resource that the request names',
 };
 

@@ -333,7 +333,7 @@ const DIFFERENCES: Readonly<Record<string, readonly [ours: unknown, theirs: unkn
   'publish 101 attributes': ['INVALID_ARGUMENT', 'OK', 'Google refuses it'],
   'publish a key of 257 bytes': ['INVALID_ARGUMENT', 'OK', 'Google refuses it'],
   'publish goog-x': ['INVALID_ARGUMENT', 'OK', 'Google refuses it'],
-  'publish two ordering keys': ['INVALID_ARGUMENT', 'OK', 'Google refuses it'],
+  'publish two ordering keys': ['FAILED_PRECONDITION', 'OK', 'Google refuses it'],
   'what was stored of all that': [['', 'x'], ['', 'x', 'x', 'x', 'x', 'x', 'x'], 'what was refused above'],
   'label with a bad key': ['INVALID_ARGUMENT', 'OK', 'Google refuses it'],
   'update the labels of a topic': ['OK', 'INVALID_ARGUMENT', 'Google changes them'],

@@ -4,6 +4,7 @@ import { precondition } from '../../errors.js';
 import { SUBSCRIPTION_KIND, withResource } from '../../registry/records.js';
 import { subscriptionChannel } from '../../names/resource-names.js';
 import type { GcpServices } from '../../services.js';
+import { checkAttachedStrictly } from '../../strict/request-rules.js';
 import {
   DetachSubscriptionResponseSchema,
   type DetachSubscriptionRequest,
@@ -12,13 +13,14 @@ import {
 
 /**
  * Detaches a subscription from its topic. It gets no more messages, and its backlog and message
- * leases are discarded. Idempotent.
+ * leases are discarded. Idempotent, unless strict mode refuses the repetition.
  */
 export async function detachSubscription(
-  { catalog, client }: GcpServices,
+  { catalog, client, strict }: GcpServices,
   request: DetachSubscriptionRequest,
 ): Promise<DetachSubscriptionResponse> {
   const { id, version, record, resource } = catalog.requireSubscription(request.subscription);
+  checkAttachedStrictly(strict, resource);
   if (!resource.detached) {
     const queue = subscriptionChannel(id);
     const broker = catalog.grants.toManage(client, 'queue', queue);

@@ -21,7 +21,7 @@ export async function publish(services: GcpServices, request: PublishRequestView
   const { catalog, clock, config, counters, messageIds: ids } = services;
   const topic = catalog.requireTopic(request.topic);
   checkRequest(request, config.maxMessageBytes);
-  checkPublishStrictly(services.strict, request.topic, request.bytes);
+  checkPublishStrictly(services.strict, request);
   const idsReady = ids.ready?.(request.count);
   if (idsReady !== undefined) await idsReady;
   if (hasPublishSteps(topic)) return publishStepwise(services, topic, request.messages);

@@ -1,5 +1,5 @@
 import { nextTurn } from '../../../../base/turn.js';
-import { invalidArgument } from '../../errors.js';
+import { invalidArgument, precondition } from '../../errors.js';
 import type { CommitSchemaRequest, Schema } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
 import type { CompiledSchema } from '../compiled-schema.js';
 import { compileRequested, definitionOf } from '../problems.js';
@@ -41,7 +41,7 @@ async function checkFollowsAll(
       compiled.checkFollows(schemas.compiled(info, id));
     } catch (caught) {
       if (!(caught instanceof SchemaError)) throw caught;
-      throw invalidArgument(`The schema is incompatible with revision '${id}': ${caught.message}.`);
+      throw precondition(`The schema is incompatible with revision '${id}': ${caught.message}.`);
     }
   }
 }

@@ -1,4 +1,4 @@
-import { badArgument, invalidArgument } from '../../errors.js';
+import { badArgument, precondition } from '../../errors.js';
 import type { DeleteSchemaRevisionRequest, Schema } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
 import { parseSchemaName } from '../names.js';
 import { DEFINITION_KIND, definitionKey } from '../records.js';
@@ -20,7 +20,7 @@ export async function deleteSchemaRevision(
   if (revisionId === '') throw badArgument('name');
   const { info, revision } = schemas.requireRevision({ ...name, revisionId });
   if (info.revisions.length === 1) {
-    throw invalidArgument('Cannot delete last revision. Please use DeleteSchema.');
+    throw precondition('Cannot delete last revision. Please use DeleteSchema.');
   }
   const { id, record, version } = info;
   const definition = schemas.definition(id, revisionId);

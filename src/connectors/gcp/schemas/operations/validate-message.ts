@@ -7,7 +7,7 @@ import {
   type ValidateMessageResponse,
 } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
 import { dataEncoding, type CompiledSchema } from '../compiled-schema.js';
-import { compileRequested, dataProblem, invalidData } from '../problems.js';
+import { checkMatchStrictly, compileRequested, invalidData, matchData } from '../problems.js';
 import { MessageData } from '../../../kit/schemas/message-data.js';
 import { parseSchemaName } from '../names.js';
 import { definitionKey } from '../records.js';
@@ -22,8 +22,9 @@ export function validateMessage(
   const encoding = dataEncoding(request.encoding);
   if (encoding === undefined) throw badArgument('encoding');
   const { schema, revisionInfo } = schemaOf(services, request);
-  const problem = dataProblem(schema, new MessageData(request.message), encoding);
-  if (problem !== undefined) throw invalidData({ schema, encoding, problem, revisionInfo });
+  const match = matchData(schema, new MessageData(request.message), encoding);
+  if (typeof match === 'string') throw invalidData({ schema, encoding, problem: match, revisionInfo });
+  checkMatchStrictly(services.strict, match, revisionInfo);
   return create(ValidateMessageResponseSchema);
 }
 

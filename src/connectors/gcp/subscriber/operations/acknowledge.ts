@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import { EmptySchema, type Empty } from '@bufbuild/protobuf/wkt';
 import type { GcpServices } from '../../services.js';
-import { checkAckRequestStrictly } from '../../strict/request-rules.js';
+import { checkAckRequestStrictly, checkAttachedStrictly } from '../../strict/request-rules.js';
 import type { AcknowledgeRequestView } from '../../wire/acknowledge.js';
 import { ackFailure, acknowledgeIds, requireAckIds } from '../settle.js';
 
@@ -12,6 +12,7 @@ export async function acknowledge(
   const live = services.subscriptions.require(subscription);
   requireAckIds(ackIds);
   checkAckRequestStrictly(services.strict, subscription, ackIds);
+  checkAttachedStrictly(services.strict, live.info.resource);
   const isDurable = services.placement.isPartitioned;
   const outcome = await acknowledgeIds(services, live, { ackIds, isDurable });
   if (outcome.invalid.length + outcome.unordered.length > 0)
