@@ -58,7 +58,7 @@ export interface Coordinator {
   watchMembers(seen: (members: readonly Member[]) => void): () => void;
   /** Calls `seen` when a leadership is released or the node lease recovers. Returns an unwatch function. */
   watchLeaderships(seen: () => void): () => void;
-  /** Acquires the leadership of `name`. Resolves to undefined if another member holds it. Rejects until `members` has been loaded. */
+  /** Acquires the leadership of `name`. Resolves to undefined if another member holds it. Rejects until `members` has been loaded, also after a lost term. */
   acquire(name: string): Promise<AcquiredLeadership | undefined>;
   /** The leader of `name`, if any. */
   leaderOf(name: string): Promise<Member | undefined>;

@@ -240,3 +240,36 @@ it('lets a starting node lead only when it knows the other members', async () =>
   expect((await rig.acquire(two))?.held).toBe(true);
   expect(two.coordinator.members().map(({ id }) => id)).toEqual(['one', 'two']);
 });
+
+describe('a node that returns in a new term, while its watch delivers nothing', () => {
+  async function returned() {
+    const rig = new Rig();
+    const [away] = [await rig.member('away'), await rig.member('stayed')];
+    await rig.pass(times.leaseMs);
+    away.client.isSevered = true;
+    await rig.pass(2 * times.leaseMs);
+    await rig.member('new');
+    const watch = vi.spyOn(away.client, 'watch').mockRejectedValue(new Error('timeout'));
+    await rig.pass(2 * times.leaseMs);
+    away.client.isSevered = false;
+    while (away.coordinator.hasLease !== true) await rig.pass(10);
+    await expect(rig.acquire(away)).rejects.toThrow(/has not read the members/);
+    return { rig, away, watch };
+  }
+
+  it('leads only when it knows who has joined meanwhile', async () => {
+    const { rig, away, watch } = await returned();
+    const ready = vi.fn();
+    away.coordinator.watchLeaderships(ready);
+    watch.mockRestore();
+    while (ready.mock.calls.length === 0) await rig.pass(10);
+    expect(away.coordinator.members().map(({ id }) => id)).toEqual(['away', 'new', 'stayed']);
+    expect((await rig.acquire(away))?.held).toBe(true);
+  });
+
+  it('leads all the same after three leases, because no other node may be left', async () => {
+    const { rig, away } = await returned();
+    await rig.pass(3 * times.leaseMs);
+    expect((await rig.acquire(away))?.held).toBe(true);
+  });
+});

@@ -23,6 +23,7 @@ import { FRESH_BEATS, OUT_OF_CONTACT_BEATS, Members } from './members.js';
 import { openBucket, removeOldDeleteMarkers, type BucketOptions } from './open-bucket.js';
 import { OwnLease, type CoordinatorTimes, type Server } from './own-lease.js';
 import { explainDenial } from './permissions.js';
+import { Rejoining } from './rejoining.js';
 import { knownServers } from './server-pool.js';
 import { OwnWitness, WITNESS_FEATURE, type WitnessStreams } from './witness.js';
 import { NatsWitnessStreams, type WitnessCandidate } from './witness-streams.js';
@@ -120,6 +121,7 @@ class NatsCoordinator implements Coordinator {
   readonly #lease: OwnLease;
   readonly #members: Members;
   readonly #leaderships: Leaderships;
+  readonly #rejoining: Rejoining;
   readonly #heartbeatWatchers = new Set<HeartbeatWatcher>();
   /** Resolves when the first watch has delivered all that the bucket had. */
   readonly #loaded = deferred<undefined>();
@@ -149,11 +151,13 @@ class NatsCoordinator implements Coordinator {
       heldAgain: () => this.#leaderships.notify(),
     });
     this.#members = new Members(shared);
+    this.#rejoining = new Rejoining(this.#lease.term, this.#times);
     const damage = new BucketDamage({ ...shared, isClosed: () => this.#stopping() });
     this.#leaderships = new Leaderships({
       ...shared,
       lease: this.#lease,
       members: this.#members,
+      knowsMembers: () => this.#rejoining.mayLead(this.#lease.term, options.monotonicMs()),
       onMissing: (keys) => damage.report(keys),
     });
     this.#updatedAt = options.monotonicMs();
@@ -304,8 +308,9 @@ class NatsCoordinator implements Coordinator {
     this.#isLoaded ||= entry.isUpdate;
     if (this.#isLoaded) this.#loaded.resolve(undefined);
     if (entry.key !== memberKey(this.self.id)) return;
-    for (const seen of this.#heartbeatWatchers)
-      seen(heartbeatOf(entry)?.about ?? {}, entry.created.getTime());
+    const { term = 0, about = {} } = heartbeatOf(entry) ?? {};
+    if (this.#rejoining.noteOwnHeartbeat(term, this.#updatedAt)) this.#leaderships.notify();
+    for (const seen of this.#heartbeatWatchers) seen(about, entry.created.getTime());
   }
 }
 

@@ -20,6 +20,8 @@ export interface LeadershipsParts {
   readonly kv: LeaseBucket;
   readonly lease: OwnLease;
   readonly members: Members;
+  /** False while this node, in a new term, may not know of nodes that have joined during its absence. */
+  readonly knowsMembers: () => boolean;
   /** Called with the keys of all known leaderships when the bucket lacks one of them. */
   readonly onMissing: (keys: readonly string[]) => void;
   readonly log: Log;
@@ -142,6 +144,11 @@ export class Leaderships {
       throw new BrokerError(
         'unavailable',
         'Cannot acquire leadership: this node does not hold its node lease',
+      );
+    if (!this.#parts.knowsMembers())
+      throw new BrokerError(
+        'unavailable',
+        'Cannot acquire leadership: this node has not read the members since it rejoined',
       );
     const record = { owner: self, term: lease.term, epoch: before.epoch + 1 };
     const isFree = owner === undefined || owner === self;
