@@ -5,6 +5,7 @@ import type { StoredMessage, Tags } from '../message.js';
 import type { StateQueueTest } from '../queue-stats-types.js';
 import type { LogReaders } from './log-readers.js';
 import type { ConsumerConnection, ProtocolTerms } from '../waiting-types.js';
+import { Setbacks } from './setbacks.js';
 
 export const MESSAGE_EVENT_KINDS = [
   'published',
@@ -265,6 +266,8 @@ export class MessageEvents {
   holdsState: StateQueueTest = () => false;
   /** The owner of a private queue. Undefined on a broker without rules. */
   ownerOf: ((name: ChannelName) => string | undefined) | undefined;
+  /** Unlike events, these are always collected. */
+  readonly setbacks = new Setbacks();
   readonly #drops = new Map(Object.keys(DROP_REASONS).map((reason) => [reason as DropReason, 0]));
   #observers: readonly MessageObserver[] = [];
   readonly #onError: (error: unknown) => void;

@@ -4,6 +4,7 @@ import type { FactsByCode, Forecast, PartitionName, WatchedCode } from './findin
 import { BlockedGroups } from './judges/blocked-groups.js';
 import { BlockedPartition } from './judges/blocked-partition.js';
 import { PartitionDrops, QueueDrops, SubscriberDrops } from './judges/dropped-messages.js';
+import { FailingDeliveries } from './judges/failing-deliveries.js';
 import {
   PartitionFallingBehind,
   QueueFallingBehind,
@@ -168,6 +169,15 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
     },
     remedy: ({ cause }) => ({ advice: REFUSAL_ADVICE[cause] }),
   },
+  'delivery-failing': {
+    ofNode: FailingDeliveries,
+    sentence: ({ target, error, waiting }, { lasted }) =>
+      `For ${lasted}, every delivery to ${target} has failed, with ${messages(waiting)} waiting. The last error: ${withStop(error)}`,
+    remedy: () => ({
+      advice:
+        'Check the target and its log, or correct its address. Messages that still wait are then delivered.',
+    }),
+  },
 };
 
 export const WATCHED_CODES = Object.keys(WATCHED) as readonly WatchedCode[];
@@ -197,6 +207,10 @@ export type StandingCode = keyof typeof STANDING;
 
 function nameOf(messageId: string | undefined): string {
   return messageId === undefined || messageId === '' ? 'a message' : `the message '${messageId}'`;
+}
+
+function withStop(text: string): string {
+  return text.endsWith('.') ? text : `${text}.`;
 }
 
 function partitionOf({ topic, partition }: PartitionName): string {

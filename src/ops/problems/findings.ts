@@ -4,6 +4,7 @@ import type { DropReason } from '../../core/drop-reasons.js';
 import type { NamedConsumer } from '../../core/waiting-types.js';
 import type { AssignedPartition } from '../../connectors/kit/resources/reader-samples.js';
 import type { Refusal } from '../security/recent-refusals.js';
+import type { Place } from '../../core/ports/setbacks.js';
 
 interface BaseFacts extends NamedConsumer {
   /** When the node first saw it, in message time. It may have begun earlier. */
@@ -53,16 +54,17 @@ export interface FactsByCode {
     readonly count: number;
   };
   'senders-refused': BaseFacts & Refusal;
+  'delivery-failing': BacklogFacts & { readonly target: string; readonly error: string };
 }
 
 export type WatchedCode = keyof FactsByCode;
 
 export interface Finding<Code extends WatchedCode = WatchedCode> {
   readonly code: Code;
-  /** See `queueKey`, `logKey`, `readerKey` and `BROKER_KEY`. */
+  /** See `queueKey`, `logKey`, `readerKey`, `CHANNEL_KEY` and `BROKER_KEY`. */
   readonly subject: string;
   /** Whoever is shown the finding must be allowed to read this. */
-  readonly source: { readonly kind: 'queue' | 'log'; readonly channel: ChannelName };
+  readonly source: Pick<Place, 'kind' | 'channel'>;
   readonly facts: FactsByCode[Code];
 }
 
@@ -75,6 +77,9 @@ export interface Findings {
 /** The subject of the findings that belong to no resource. Only administrators see them. */
 export const BROKER_KEY = 'broker';
 
+/** The subject of a finding about whatever resource its source names. That resource need not exist. */
+export const CHANNEL_KEY = 'channel';
+
 export function queueKey(channel: ChannelName): string {
   return `queue:${channel}`;
 }
@@ -83,6 +88,7 @@ export function logKey(channel: ChannelName): string {
   return `log:${channel}`;
 }
 
+/** Also the subject of any other resource that has no queue or log of its own. */
 export function readerKey({ kind, id }: { readonly kind: string; readonly id: string }): string {
   return `${kind}:${id}`;
 }

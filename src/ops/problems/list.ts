@@ -1,7 +1,7 @@
 import type { Json } from '../api/responses/json.js';
 import { WATCHED } from './codes.js';
 
-const BROKER = { kind: 'broker', type: 'Broker', name: 'senders' };
+const BROKER = { kind: 'broker', type: 'Broker', name: 'node' };
 
 /**
  * The problems of a topology, with those that are judged by progress first. A leader of 0.7.0 sends no `unreachableNodes`, and none

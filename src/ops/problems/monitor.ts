@@ -18,6 +18,7 @@ const ITEMS_PER_ANSWER_MAX = 10_000;
 const NOTHING_FOUND: Findings = { findings: [], resting: [] };
 
 export interface MonitorParts extends QueueRoundParts, ReaderRoundParts, NodeRoundParts {
+  readonly broker: ReaderRoundParts['broker'] & NodeRoundParts['broker'];
   /** Message time. */
   readonly clock: Clock;
   readonly log: Log;
@@ -125,7 +126,7 @@ export class ProblemMonitor {
     const { findings } = await this.#own();
     return {
       name: 'polymq_problems',
-      help: 'Number of problems that this node has found with its queues, consumer groups and senders, by code.',
+      help: 'Number of problems that this node has found with its queues, consumer groups, clients and deliveries, by code.',
       type: 'gauge',
       samples: WATCHED_CODES.map((code) => ({
         labels: { code },

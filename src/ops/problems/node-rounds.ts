@@ -1,16 +1,22 @@
 import { ADMINISTRATION } from '../../core/access/resource.js';
+import type { Broker } from '../../core/broker-api.js';
+import type { MessageEvents } from '../../core/ports/observer.js';
+import type { Place } from '../../core/ports/setbacks.js';
 import type { Refusal } from '../security/recent-refusals.js';
 import { WATCHED, WATCHED_CODES } from './codes.js';
-import { BROKER_KEY, type Findings } from './findings.js';
+import { BROKER_KEY, CHANNEL_KEY, readerKey, type Finding, type Findings } from './findings.js';
+import type { NodeMoment } from './judges/judge.js';
 import { worstOf, type Rounds } from './rounds.js';
 
 export interface NodeRoundParts {
+  readonly events: MessageEvents;
+  readonly broker: Pick<Broker, 'queueStats'>;
   readonly takeRefusals: () => Refusal[];
   /** Why a partition that this node leads refuses all sends. */
   readonly resourceAlarm: () => string | undefined;
 }
 
-/** Judges what belongs to no resource. */
+/** Judges what a node has noted outside its queues and readers. */
 export class NodeRounds implements Rounds {
   readonly #parts: NodeRoundParts;
   readonly #judges = WATCHED_CODES.flatMap((code) => {
@@ -23,13 +29,38 @@ export class NodeRounds implements Rounds {
   }
 
   async run(now: number): Promise<Findings> {
-    const alarm = this.#parts.resourceAlarm();
-    const refusals = this.#parts.takeRefusals();
-    if (alarm !== undefined) refusals.unshift({ cause: 'alarm', user: '', detail: alarm });
-    const source = { kind: 'queue', channel: ADMINISTRATION } as const;
-    const findings = this.#judges.flatMap(({ code, judge }) =>
-      judge.judge({ now, refusals }).map((facts) => ({ code, subject: BROKER_KEY, source, facts })),
-    );
-    return { findings: worstOf(findings), resting: [] };
+    const moment = this.#momentAt(now);
+    const byPlace = new Map<string, Finding[]>();
+    for (const { code, judge } of this.#judges)
+      for (const { place, facts } of judge.judge(moment)) {
+        const { subject, source } = locate(place);
+        const key = `${subject} ${source.channel}`;
+        const others = byPlace.get(key) ?? [];
+        others.push({ code, subject, source, facts });
+        byPlace.set(key, others);
+      }
+    return { findings: [...byPlace.values()].flatMap(worstOf), resting: [] };
   }
+
+  #momentAt(now: number): NodeMoment {
+    const { broker, events, resourceAlarm, takeRefusals } = this.#parts;
+    const alarm = resourceAlarm();
+    const refusals = takeRefusals();
+    if (alarm !== undefined) refusals.unshift({ cause: 'alarm', user: '', detail: alarm });
+    return {
+      now,
+      refusals,
+      failingTargets: [...events.setbacks.senders].flatMap((sender) => [...sender.failingTargets()]),
+      depthOf(queue) {
+        const { ready = 0, delayed = 0, inFlight = 0 } = broker.queueStats(queue) ?? {};
+        return ready + delayed + inFlight;
+      },
+    };
+  }
+}
+
+function locate(place: Place | undefined): Pick<Finding, 'subject' | 'source'> {
+  if (place === undefined) return { subject: BROKER_KEY, source: { kind: 'queue', channel: ADMINISTRATION } };
+  const { kind, channel, resource } = place;
+  return { subject: resource === undefined ? CHANNEL_KEY : readerKey(resource), source: { kind, channel } };
 }

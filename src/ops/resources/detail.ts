@@ -80,9 +80,12 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
         ? problems.at(graph.nodeOf(resource), view.statsOf(resource))
         : resource.flow !== undefined || view.whyWaiting(resource) !== undefined
           ? routeProblems(view, resource)
-          : linked
-              .filter(({ node }) => node.isMissing)
-              .map(({ link, node }) => missingTarget(node, link.relation === 'dead-letter')),
+          : [
+              ...problems.ofCarrier(resource),
+              ...linked
+                .filter(({ node }) => node.isMissing)
+                .map(({ link, node }) => missingTarget(node, link.relation === 'dead-letter')),
+            ],
   };
 }
 

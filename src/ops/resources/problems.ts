@@ -3,7 +3,7 @@ import { isAdministrator } from '../../connectors/kit/access/administrator.js';
 import type { Json } from '../api/responses/json.js';
 import { STANDING, type StandingCode } from '../problems/codes.js';
 import { describeFinding } from '../problems/describe.js';
-import { BROKER_KEY, logKey, queueKey, readerKey, type Finding } from '../problems/findings.js';
+import { BROKER_KEY, CHANNEL_KEY, logKey, queueKey, readerKey, type Finding } from '../problems/findings.js';
 import type { ClusterFindings } from '../problems/monitor.js';
 import { messages } from '../problems/words.js';
 import type { Graph, GraphNode } from './graph.js';
@@ -63,7 +63,10 @@ export class Problems {
     const found = await view.parts.findings();
     const problems = new Problems(view, found);
     await inSlices(found.findings, (finding) => {
-      problems.#findings.set(finding.subject, [...(problems.#findings.get(finding.subject) ?? []), finding]);
+      const subject = finding.subject === CHANNEL_KEY ? subjectOfSource(view, finding) : finding.subject;
+      const others = problems.#findings.get(subject) ?? [];
+      others.push(finding);
+      problems.#findings.set(subject, others);
     });
     await Promise.all(graph.edges.flatMap(({ route }) => route?.flow?.refresh?.() ?? []));
     const keys: string[] = [];
@@ -87,29 +90,42 @@ export class Problems {
   at(node: GraphNode, stats: ResourceStats): readonly Problem[] {
     const standing = this.#standingAt(node, stats);
     if (this.#findings.size + this.#resting.size === 0) return standing;
-    const { client, parts } = this.#view;
     const subjects = this.#subjectsOf(node);
+    const carriers = new Set(node.edges.flatMap(({ from, carrier }) => (from === node && carrier) || []));
     const isResting = subjects.some((subject) => this.#resting.has(subject));
     return [
-      ...subjects
-        .flatMap((subject) => this.#findings.get(subject) ?? [])
-        .flatMap((finding) => describeFinding(finding, client, parts.clock.now()) ?? []),
+      ...subjects.flatMap((subject) => this.#about(subject)),
+      ...[...carriers].flatMap((carrier) =>
+        this.ofCarrier(carrier).map((one) => ({ ...one, related: { kind: carrier.kind, id: carrier.id } })),
+      ),
       ...standing.filter(({ code }) => code !== 'no-consumer' || !isResting),
     ];
   }
 
-  /** Those that belong to no resource. They name users, so they are for administrators. */
+  /** What has been found about a resource that is an edge of the graph. */
+  ofCarrier(resource: Resource): readonly Problem[] {
+    return this.#about(readerKey(resource));
+  }
+
+  /** Those that belong to no resource of the graph. Those without a channel name users, so they are for administrators. */
   ofBroker(): readonly Problem[] {
+    return [
+      ...(isAdministrator(this.#view.client) ? this.#about(BROKER_KEY) : []),
+      ...this.#about(CHANNEL_KEY),
+    ];
+  }
+
+  #about(subject: string): readonly Problem[] {
     const { client, parts } = this.#view;
-    const findings = isAdministrator(client) ? this.#findings.get(BROKER_KEY) : undefined;
-    return findings?.flatMap((finding) => describeFinding(finding, client, parts.clock.now()) ?? []) ?? [];
+    const findings = this.#findings.get(subject) ?? [];
+    return findings.flatMap((finding) => describeFinding(finding, client, parts.clock.now()) ?? []);
   }
 
   #subjectsOf({ resource }: GraphNode): readonly string[] {
-    if (resource?.role === 'reader') return [readerKey(resource)];
+    if (resource === undefined) return [];
     const { broker } = this.#view.parts;
-    if (resource?.usesLog === true) return [logKey(broker.resolve(resource.channel))];
-    if (resource?.role !== 'queue') return [];
+    if (resource.usesLog) return [logKey(broker.resolve(resource.channel))];
+    if (resource.role !== 'queue') return [readerKey(resource)];
     return [resource.channel, ...(resource.deadLetterQueues ?? [])].map((one) =>
       queueKey(broker.resolve(one)),
     );
@@ -179,6 +195,14 @@ export class Problems {
     if (ready === 0 || isConsumed) return undefined;
     return problem('no-consumer', `It has ${messages(ready)} ready and no consumer.`);
   }
+}
+
+/** The subject of the resource that a finding's source names, if the graph has a node for it. */
+function subjectOfSource({ manager, parts }: ResourceView, { source: { kind, channel } }: Finding): string {
+  const resource = kind === 'queue' || kind === 'log' ? manager.find(channel) : undefined;
+  if (resource?.usesLog === true) return logKey(parts.broker.resolve(resource.channel));
+  if (resource?.role === 'queue') return queueKey(parts.broker.resolve(resource.channel));
+  return resource?.role === 'topic' && resource.isImplicit !== true ? readerKey(resource) : CHANNEL_KEY;
 }
 
 /** Consumers that choose their own partitions commit without being members, so a recent commit counts as a consumer. */

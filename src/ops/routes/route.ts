@@ -58,6 +58,7 @@ export class Route {
         finished: ({ finish }) => finish(),
       },
       deliver: ({ batch }) => this.#deliver(batch).then(() => ({ kind: 'settled' })),
+      failures: 'route-waiting',
       holdsClockJumps: true,
       onInternalError: (error) =>
         parts.log.error('Internal error in a route', { route: record.definition.name, error }),

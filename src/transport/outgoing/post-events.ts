@@ -23,6 +23,17 @@ export function endpointName(endpoint: string): string {
   return endpoint.replace(/^(https?:\/\/)[^/?#]*@/i, '$1').replace(/[?#].*$/s, '');
 }
 
+/** An endpoint as the list of problems names it. The path is left out too, because many webhooks have their secret there. */
+export function endpointOrigin(endpoint: string): string {
+  return URL.canParse(endpoint) ? new URL(endpoint).origin : 'its endpoint';
+}
+
+/** A failure as the list of problems shows it. The body of an error page is left out, because it may quote the request. */
+export function postError(result: PostResult): string {
+  const isFunctionError = result.status !== undefined && result.status < 300;
+  return describe(isFunctionError ? result : { ...result, detail: undefined });
+}
+
 /** The fields of the `delivered` event of a POST. `attemptsMax` is undefined when there is no limit. */
 export function postDetails(
   result: PostResult,

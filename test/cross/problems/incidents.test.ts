@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { CONNECTORS } from '../../../src/app/connector-list.js';
 import type { Json } from '../../../src/ops/api/responses/json.js';
 import { WATCHED_CODES } from '../../../src/ops/problems/codes.js';
-import { INCIDENTS, SETTINGS } from './incidents.js';
+import { INCIDENTS, SETTINGS } from './incidents/index.js';
 import { useScenes } from './scene.js';
 
 const newPlainScene = useScenes();

@@ -53,16 +53,21 @@ export function useScenes(config: ConfigOverrides = {}) {
       ...config,
       testApi: { enable: true },
       trace: { enable: false },
-      connectors: { stomp: { enable: true }, kafka: { groupInitialRebalanceDelayMs: 0 } },
+      connectors: {
+        stomp: { enable: true },
+        kafka: { groupInitialRebalanceDelayMs: 0 },
+        ...config.connectors,
+      },
     },
   });
   let scenes = 0;
   return () => {
     const api = new AdminApi(server());
     const name = `scene-${++scenes}-x`;
+    let search = name;
     const port = (listener: string): number => server().address(listener).port;
     const problems = async (): Promise<readonly Problem[]> =>
-      (await api.call<Json<'ProblemList'>>('GET', `problems?search=${name}`)).problems;
+      (await api.call<Json<'ProblemList'>>('GET', `problems?search=${search}`)).problems;
     const jump = (advanceMs: number) => api.call('POST', 'test/clock', { advanceMs });
     /** Moves the clock, and returns the problems of the sample that follows. */
     const step = async (advanceMs = STEP_MS): Promise<readonly Problem[]> => {
@@ -74,6 +79,8 @@ export function useScenes(config: ConfigOverrides = {}) {
       name,
       server: server(),
       problems,
+      /** For a resource that the broker's settings name. */
+      lookAt: (other: string) => void (search = other),
       jump,
       step,
       /** Acts before each step, and returns the problems of all of them. */

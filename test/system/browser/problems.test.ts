@@ -1,6 +1,6 @@
 import { chromium } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
-import { INCIDENTS } from '../../cross/problems/incidents.js';
+import { INCIDENTS } from '../../cross/problems/incidents/index.js';
 import { useScenes } from '../../cross/problems/scene.js';
 import { urlOf } from '../../support/broker/server.js';
 import { DESKTOP } from '../../support/console/console-pages.js';

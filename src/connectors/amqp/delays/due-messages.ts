@@ -16,6 +16,7 @@ import type { Queue } from '../model/types.js';
 import type { Vhost } from '../topology/vhost.js';
 import { decodeProperties } from '../wire/properties.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
+import { targetOfQueue } from '../../kit/delivery/target-failures.js';
 
 /** The messages, and their bytes, that are being routed at once. */
 const WINDOW = 200;
@@ -65,6 +66,10 @@ export function routeWhenDue(context: DueContext, from: DelayQueue): DeliveryLoo
       onAttemptError: warn,
     }),
     deliver: (delivery) => route(context, from, delivery).then(() => ({ kind: 'settled' })),
+    failures: {
+      events: context.events,
+      targetOf: () => targetOfQueue(channel, 'the queues of a delayed exchange'),
+    },
     holdsClockJumps: true,
     onInternalError: (error) =>
       log.error('Internal error while routing a delayed AMQP message', { channel, error }),

@@ -1,5 +1,5 @@
 import { move, requireStored } from '../../kit/delivery/move.js';
-import type { PostResult } from '../../../transport/outgoing/post-events.js';
+import { postError, type PostResult } from '../../../transport/outgoing/post-events.js';
 import { topicResource } from '../shared/access/requirements.js';
 import { servicesOfKey } from '../shared/calls/in-process-call.js';
 import { readPublication } from '../sns/publishing/publication.js';
@@ -109,7 +109,14 @@ async function invokeFunction(job: Job<DeliveryContext>, name: string): Promise<
     const reason = reportCall(job, invocation);
     if (invocation.kind === 'succeeded') return { kind: 'done' };
     const code = invocation.kind === 'failed' ? 'ERROR_FROM_TARGET' : 'CONNECTION_FAILURE';
-    return { kind: 'failure', code, reason, isTemporary: true, isBlocked: invocation.allowed === false };
+    return {
+      kind: 'failure',
+      code,
+      reason,
+      error: postError(invocation),
+      isTemporary: true,
+      isBlocked: invocation.allowed === false,
+    };
   } finally {
     handler.slots.release();
   }
@@ -121,8 +128,10 @@ async function retryAsLambda(job: Job<DeliveryContext>, result: PostResult): Pro
   const functionErrors = (handOver.functionErrors ?? 0) + 1;
   const reason = reportCall(job, result, { number: functionErrors, of: ASYNC_RUNS_MAX });
   const delayMs = ASYNC_RETRY_DELAYS_MS[functionErrors - 1];
-  if (delayMs === undefined) return permanentFailure('ERROR_FROM_TARGET', `${ASYNC_DROP_REASON}: ${reason}`);
+  const error = postError(result);
+  if (delayMs === undefined)
+    return { ...permanentFailure('ERROR_FROM_TARGET', `${ASYNC_DROP_REASON}: ${reason}`), error };
   const again = { ...pendingMessage({ ...handOver, functionErrors }), policy: { delayMs } };
   requireStored(await replaceDelivery(job, again));
-  return { kind: 'settled' };
+  return { kind: 'settled', error };
 }

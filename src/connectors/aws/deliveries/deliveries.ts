@@ -18,6 +18,7 @@ import { PausedRunAsUsers } from '../../kit/delivery/run-as-user.js';
 import { SCHEDULE_KIND } from '../event-model/scheduler/records.js';
 import type { AwsContext } from '../shared/context.js';
 import { requeue } from '../../../core/lease-ends.js';
+import { targetOf } from './failing-target.js';
 
 /** The limits on the attempts that run at once for one queue, and on their payloads. */
 const ATTEMPTS_MAX = 128;
@@ -151,7 +152,7 @@ export class Deliveries implements RunningService {
   }
 
   #start(channel: ChannelName): Worker<ChannelName> {
-    const { broker, clock, log } = this.#services;
+    const { broker, clock, events, log } = this.#services;
     const held = new HeldDeliveries(this.#services);
     const source = new ConsumerSource({
       heldFor: held.heldFor,
@@ -178,6 +179,7 @@ export class Deliveries implements RunningService {
       broker,
       clock,
       source,
+      failures: { events, targetOf: (delivery) => targetOf(this.#services, channel, delivery) },
       holdsClockJumps: true,
       deliver: (delivery, signals) => this.#deliver(channel, held, delivery, signals),
       onInternalError: (error) =>
@@ -207,7 +209,7 @@ export class Deliveries implements RunningService {
       payload: Buffer.from(message.body).toString('utf8'),
     };
     const isRefused = isAbandoned(services, handOver);
-    if (!isRefused && held.hold(delivery, handOver)) return { kind: 'settled' };
+    if (!isRefused && held.hold(delivery, handOver)) return { kind: 'settled', isUntried: true };
     this.#counters.attempts++;
     // The same user chose the dead-letter queue, so it must not be a way around a revoked right.
     if (isRefused && !mayDeadLetter(services, handOver))
@@ -222,6 +224,7 @@ export class Deliveries implements RunningService {
     return {
       kind: 'failed',
       report: { reason: result.reason },
+      error: result.error ?? result.reason,
       policy: () => decide(job, result, this.#counters),
     };
   }

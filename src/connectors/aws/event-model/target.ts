@@ -74,6 +74,8 @@ export interface Failure {
   /** The dead letter's `ERROR_CODE`. */
   readonly code: string;
   readonly reason: string;
+  /** Replaces `reason` in the list of problems, which must not quote an endpoint's error page. */
+  readonly error?: string | undefined;
   /** Whether a later attempt may succeed. */
   readonly isTemporary: boolean;
   /** The broker's allow-list has refused the host, so the target has not been asked. */

@@ -29,7 +29,7 @@ export function waitOutcome(
       reason,
       delayMs,
     });
-  return { kind: 'interrupted', cause: 'unsent', delayMs };
+  return { kind: 'interrupted', cause: 'unsent', delayMs, error: reason };
 }
 
 /** Moves a message that a client has sent to one of the connector's own queues, and that is of no use there, to a native queue. */
@@ -58,6 +58,7 @@ export async function setAside(
     });
   return {
     kind: 'failed',
+    error: reason,
     policy: () => ({
       kind: 'dead-letter',
       message: { channel, id, body, clientId, metadata, note, origin, tags, provenance },

@@ -18,6 +18,8 @@ import type { AwsContext } from '../shared/context.js';
 /** The part of a hand-over that says on whose behalf it is delivered. */
 export type Addressed = Pick<HandOver, 'queue' | 'target' | 'behalf'>;
 
+type EntryKey = Pick<RegistryEntry, 'kind' | 'key'>;
+
 interface Sender {
   readonly runAs: RunAsUser;
   readonly targets: readonly TargetDescription[];
@@ -39,12 +41,20 @@ function readSender(config: AwsConfig, { kind, key, value }: RegistryEntry): Sen
 }
 
 /** The current run-as user of the rule or schedule, so that a new owner gets the backlog. Undefined if it no longer has this target. */
-function senderRunAs({ broker, config }: AwsContext, { behalf, target }: Addressed): RunAsUser | undefined {
+function senderRunAs(
+  { broker, config }: AwsContext,
+  { behalf, target }: { readonly behalf?: EntryKey | undefined; readonly target: TargetDescription },
+): RunAsUser | undefined {
   const entry = behalf && broker.registry.get<object>(behalf.kind, behalf.key);
   if (entry === undefined) return undefined;
   const sender = SENDERS.get(entry.value) ?? readSender(config, entry);
   SENDERS.set(entry.value, sender);
   return sender.targets.some(({ Arn }) => Arn === target.Arn) ? sender.runAs : undefined;
+}
+
+/** Whether this rule or schedule still exists and has the target. */
+export function hasTarget(services: AwsContext, sender: EntryKey, target: TargetDescription): boolean {
+  return senderRunAs(services, { behalf: sender, target }) !== undefined;
 }
 
 /** The run-as user whose rights decide whether a payload waits. An API destination has its own, in addition to the rule's. */

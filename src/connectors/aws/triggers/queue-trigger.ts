@@ -3,19 +3,22 @@ import type { Log } from '../../../base/log.js';
 import { BatchSource, type BatchJob } from '../../kit/delivery/batch-source.js';
 import { DeliveryLoop } from '../../kit/delivery/delivery-loop.js';
 import { abortedOutcome, type Outcome } from '../../kit/delivery/outcome.js';
-import { queueKeyOfArn } from '../shared/names.js';
+import { queueKeyOfArn, SQS_PREFIX } from '../shared/names.js';
 import { QUEUE_KIND, type Queue } from '../sqs/queues/queue-registry.js';
 import { readBatchResponse, sortItems } from './batch-response.js';
 import { Batch, type Completed, type Item, type TriggerPlan } from './batch.js';
 import { TIMEOUT_SECONDS_MAX } from '../config/triggers-schema.js';
 import type { SqsContext } from '../sqs/context.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import { postError } from '../../../transport/outgoing/post-events.js';
+import { targetOfQueue } from '../../kit/delivery/target-failures.js';
 
 /** The handler's time limit on a queue whose visibility timeout is 0. */
 const FALLBACK_TIMEOUT_MS = 30_000;
 /** A trigger logs at most one failure in this time. */
 const LOG_INTERVAL_MS = 10_000;
 
-const SETTLED: Outcome = { kind: 'settled' };
+const UNTRIED: Outcome = { kind: 'settled', isUntried: true };
 
 /** Receives batches from one SQS queue and invokes a handler with them, as a Lambda event source mapping does. */
 export class QueueTrigger {
@@ -46,11 +49,20 @@ export class QueueTrigger {
       onError: ({ message }) =>
         this.#warn('A trigger failed to receive or delete messages, and will try again', message),
     });
+    const target = targetOfQueue(
+      (SQS_PREFIX + this.#queueName) as ChannelName,
+      settings.function === undefined ? handler.url.origin : `the function '${settings.function}'`,
+    );
     this.#loop = new DeliveryLoop({
       broker: services.broker,
       clock: services.clock,
       source: this.#source,
       deliver: (job, { stopping }) => this.#invoke(job, stopping),
+      failures: {
+        events: services.events,
+        targetOf: () => target,
+        outage: () => handler.outageCause && { target, error: postError(handler.outageCause) },
+      },
       onInternalError: (error) => this.#log.error('Internal error in a trigger', { error }),
     });
     this.#loop.start();
@@ -87,16 +99,16 @@ export class QueueTrigger {
     const { clock, queues } = this.#services;
     const { handler, counters } = this.#plan;
     const queue = queues.find(this.#queueName);
-    if (queue === undefined) return SETTLED;
+    if (queue === undefined) return UNTRIED;
     const timeoutMs = timeoutOf(this.#plan, queue);
     // A message stays hidden for as long as its handler may run.
     const leaseMs = Math.max(queue.visibilityTimeoutMs, timeoutMs);
     const visibleAt = clock.now() + queue.visibilityTimeoutMs;
     const items = await batch.begin(leaseMs);
-    if (items.length === 0) return SETTLED;
+    if (items.length === 0) return UNTRIED;
     const event = JSON.stringify({ Records: items.map(({ record }) => record) });
     const invocation = await handler.invoke(event, timeoutMs, stopping);
-    if (job.isStale()) return SETTLED;
+    if (job.isStale()) return UNTRIED;
     if (invocation.kind === 'aborted') return abortedOutcome(invocation);
     if (invocation.kind === 'unavailable') {
       batch.report(items, invocation);
@@ -116,7 +128,9 @@ export class QueueTrigger {
       await batch.changeVisibility(failed, Math.max(Math.ceil((visibleAt - clock.now()) / 1000), 1));
     counters.messagesDeleted += succeeded.length;
     counters.messagesFailed += failed.length;
-    return SETTLED;
+    const [first] = succeeded.length === 0 ? failed : [];
+    const error = first && (invocation.kind === 'failed' ? postError(invocation) : reasonOf(first));
+    return { kind: 'settled', error };
   }
 
   /** Returns a function that gives the reason why a message failed, or undefined if it did not. */

@@ -7,7 +7,12 @@ import { ConsumerSource } from '../../kit/delivery/consumer-source.js';
 import { DeliveryLoop } from '../../kit/delivery/delivery-loop.js';
 import { abortedOutcome, type Outcome } from '../../kit/delivery/outcome.js';
 import type { OutgoingHttp, PostOutcome } from '../../../transport/outgoing/http-client.js';
-import { endpointName, postDetails } from '../../../transport/outgoing/post-events.js';
+import {
+  endpointName,
+  endpointOrigin,
+  postDetails,
+  postError,
+} from '../../../transport/outgoing/post-events.js';
 import type { DeliveryVerdict, HandedMessage } from '../extensions.js';
 import { reportHanded, TRANSFORM_REPORTS } from '../messages/message-events.js';
 import { growthOf, hasTransforms, prepareDelivery, refusalOf } from '../messages/prepare-delivery.js';
@@ -18,6 +23,7 @@ import { PUSH_LIMITS } from './limits.js';
 import { pushRequest } from './push-request.js';
 import { PushWindow } from './push-window.js';
 import type { TokenSigner } from './token-signer.js';
+import { targetOfQueue } from '../../kit/delivery/target-failures.js';
 
 /** Plain counters of all push subscriptions, read at scrape time. */
 export interface PushCounters {
@@ -81,6 +87,13 @@ export class PushSender {
       clock,
       source: this.#source,
       deliver: (delivery, { stopping }) => this.#deliver(delivery, stopping),
+      failures: {
+        events: context.services.events,
+        targetOf: () => ({
+          ...targetOfQueue(subscriptionChannel(subscription), endpointOrigin(endpointOf(this.#info))),
+          isCurrent: () => pause.reason === undefined,
+        }),
+      },
       // A durable acknowledgement holds back the next message of its ordering key, so a crash cannot reorder the two.
       isAckDurable: () => this.#info.resource.enableMessageOrdering,
       holdsClockJumps: true,
@@ -157,7 +170,7 @@ export class PushSender {
     this.#window.failed(pauseCount, services.clock.now());
     // The pause must begin before the message is requeued, or the message would be pushed again at once.
     this.#source.applyWindow();
-    return { kind: 'failed', report };
+    return { kind: 'failed', report, error: postError(outcome) };
   }
 
   /** `late`: the message has waited so long for its turn that its lease might end during the request. */

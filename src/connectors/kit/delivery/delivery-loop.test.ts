@@ -104,6 +104,7 @@ class Rig {
       broker: this.broker,
       clock: this.clock,
       source,
+      failures: 'route-waiting',
       deliver: (job, signals) =>
         new Promise((resolve, reject) => {
           signals.stopping.addEventListener('abort', () =>

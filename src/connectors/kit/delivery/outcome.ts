@@ -9,7 +9,7 @@ import { requeue } from '../../../core/lease-ends.js';
 /** The delay before a message is delivered again after its dead letter could not be stored. */
 export const DEAD_LETTER_RETRY_MS = 20_000;
 
-/** What an attempt to deliver means for its messages. */
+/** What an attempt to deliver means for its messages. `error` says how the destination has failed, for the list of problems. It has no credentials. */
 export type Outcome =
   /** The destination has the messages, or they are not meant for it, as `report` then says. They are removed. */
   | { readonly kind: 'done'; readonly report?: SettleReport }
@@ -19,11 +19,17 @@ export type Outcome =
       readonly cause: 'unsent' | 'recalled' | 'unconfirmed';
       readonly delayMs?: number;
       readonly report?: SettleReport;
+      readonly error?: string;
     }
   /** The attempt failed, and counts. Without a policy, the queue's own back-off and delivery limit apply. */
-  | { readonly kind: 'failed'; readonly report?: SettleReport | undefined; readonly policy?: RetryPolicy }
-  /** The destination has settled the messages itself, or leaves them until their leases expire. */
-  | { readonly kind: 'settled' };
+  | {
+      readonly kind: 'failed';
+      readonly report?: SettleReport | undefined;
+      readonly policy?: RetryPolicy;
+      readonly error?: string;
+    }
+  /** The destination has settled the messages itself, or leaves them until their leases expire. It has not seen them if `isUntried`. */
+  | { readonly kind: 'settled'; readonly error?: string | undefined; readonly isUntried?: true };
 
 /** Decides what happens to one message of a failed attempt. `receiveCount` is the number of that attempt. */
 export type RetryPolicy = (delivery: Delivery) => RetryDecision;

@@ -14,6 +14,7 @@ import type { Limits } from '../store/queues.js';
 import { INBOX_CHANNEL } from '../topics/names.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
 import { isEmpty } from '../../../core/queue-state.js';
+import { targetOfQueue } from '../../kit/delivery/target-failures.js';
 
 const MIB = 1024 * 1024;
 /** Beyond these, the exchange's publishers are refused as by any full queue. */
@@ -137,6 +138,7 @@ export class Inbox {
       broker,
       clock,
       source: this.#source,
+      failures: { events: context.events, targetOf: () => targetOfQueue(INBOX_CHANNEL, 'MQTT subscribers') },
       holdsClockJumps: true,
       onInternalError: onError,
       deliver: async (delivery) => {
@@ -175,7 +177,7 @@ export class Inbox {
     if (error === undefined) return { kind: ownBrokerOf(this.#parts).holds(delivery) ? 'done' : 'settled' };
     if (error.kind === 'lease-lost') return { kind: 'settled' };
     this.#pause(error);
-    return { kind: 'interrupted', cause: 'unsent' };
+    return { kind: 'interrupted', cause: 'unsent', error: error.message };
   }
 
   /** Takes no more messages for a while, so that none overtakes those that return to the inbox. */

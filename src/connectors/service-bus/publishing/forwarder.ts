@@ -35,8 +35,8 @@ export class Forwarder {
     this.#parts = parts;
   }
 
-  /** `queue` is the entity's own queue or its dead-letter queue. Resolves when the message has left it. */
-  async forward(source: Entity, queue: ChannelName, delivery: Delivery): Promise<void> {
+  /** `queue` is the entity's own queue or its dead-letter queue. Resolves when the message has left it, with the reason if the target has refused it. */
+  async forward(source: Entity, queue: ChannelName, delivery: Delivery): Promise<string | undefined> {
     if (this.#slice.mustQueue()) await this.#slice.next();
     const { context, router } = this.#parts;
     const message = ServiceBusMessage.fromStored(delivery.message, delivery.channel);
@@ -52,7 +52,7 @@ export class Forwarder {
           reason: "the topic's rules were applied",
         },
       );
-      return;
+      return undefined;
     }
     const isDeadLetter = queue === source.deadLetters;
     const path = isDeadLetter ? source.settings.forwardDeadLetteredMessagesTo : source.settings.forwardTo;
@@ -66,6 +66,7 @@ export class Forwarder {
     };
     try {
       await this.#transfer(delivery, message.with({ facts }), path, sending);
+      return undefined;
     } catch (error) {
       const reason = refusalOf(error);
       if (reason === undefined) throw error;
@@ -78,6 +79,7 @@ export class Forwarder {
         target,
         reason: `it could not be forwarded: ${description}`,
       });
+      return description;
     }
   }
 

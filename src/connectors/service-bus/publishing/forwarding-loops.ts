@@ -8,6 +8,7 @@ import { findEntity, type Entity } from '../entities/entity.js';
 import { channelOf, DEAD_LETTERS, ENTITY_KIND } from '../entities/names.js';
 import type { Forwarder } from './forwarder.js';
 import { Supervisor } from '../../kit/delivery/supervisor.js';
+import { targetOfQueue } from '../../kit/delivery/target-failures.js';
 
 /** The messages of one queue, and their bytes, that are being moved at once. */
 const WINDOW = 200;
@@ -49,7 +50,7 @@ export function forwardingLoops(context: ServerContext, forwarder: Forwarder): S
 }
 
 function startLoop(
-  { ownBroker: broker, clock, log }: ServerContext,
+  { ownBroker: broker, clock, events, log }: ServerContext,
   forwarder: Forwarder,
   { entity: { key, id }, channel }: Source,
 ): DeliveryLoop<Delivery> {
@@ -72,8 +73,11 @@ function startLoop(
     deliver: async (delivery) => {
       const entity = findEntity(broker.registry, key);
       if (entity?.id !== id || !forwards(entity, channel)) return { kind: 'interrupted', cause: 'unsent' };
-      await forwarder.forward(entity, channel, delivery);
-      return { kind: 'settled' };
+      return { kind: 'settled', error: await forwarder.forward(entity, channel, delivery) };
+    },
+    failures: {
+      events,
+      targetOf: () => targetOfQueue(channel, targetName(findEntity(broker.registry, key), channel)),
     },
     holdsClockJumps: true,
     onInternalError: (error) =>
@@ -87,4 +91,10 @@ function forwards({ kind, channel: own, settings }: Entity, channel: ChannelName
   return channel === own
     ? kind === 'topic' || settings.forwardTo !== ''
     : settings.forwardDeadLetteredMessagesTo !== '';
+}
+
+function targetName(entity: Entity | undefined, channel: ChannelName): string {
+  if (entity === undefined || entity.kind === 'topic') return 'its subscriptions';
+  const { forwardTo, forwardDeadLetteredMessagesTo } = entity.settings;
+  return `'${channel === entity.channel ? forwardTo : forwardDeadLetteredMessagesTo}'`;
 }

@@ -85,6 +85,9 @@ export const Problem = object({
     text('The message that blocks its group, or keeps coming back. Absent if it is only on disk.'),
   ),
   groupId: v.optional(text("That message's group, ordering key or session.")),
+  related: v.optional(
+    object(KEY, 'The subscription that has the problem, where it is shown for its topic.'),
+  ),
 });
 
 const PROBLEMS = list(Problem, 'What is probably wrong.');
@@ -337,7 +340,10 @@ export const Topology = object({
   total: integer('The number of nodes before the map was cut.'),
   truncated: boolean(),
   brokerProblems: v.optional(
-    list(Problem, 'The problems that belong to no resource. Only administrators see them.'),
+    list(
+      Problem,
+      'The problems that belong to no resource of the map. Those about users and connections are only for administrators.',
+    ),
   ),
   unreachableNodes: v.optional(
     integer('The cluster nodes whose problems are missing, because they have not answered.'),

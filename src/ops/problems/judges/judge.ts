@@ -8,6 +8,8 @@ import {
 } from '../../../core/progress-types.js';
 import type { NamedConsumer } from '../../../core/waiting-types.js';
 import type { Refusal } from '../../security/recent-refusals.js';
+import type { ChannelName } from '../../../core/channel-name.js';
+import type { FailingTarget, Place } from '../../../core/ports/setbacks.js';
 
 /** No stall is reported sooner. With the time between samples, that is still less than two minutes. */
 export const PATIENCE_MS = 90_000;
@@ -80,11 +82,20 @@ export interface NodeMoment {
   readonly now: number;
   /** Since the sample before. */
   readonly refusals: readonly Refusal[];
+  readonly failingTargets: readonly FailingTarget[];
+  /** All messages of a queue or message group; 0 if it does not exist. */
+  readonly depthOf: (queue: ChannelName) => number;
+}
+
+export interface Placed<Facts> {
+  /** Undefined for what belongs to no resource. Only administrators see that. */
+  readonly place: Place | undefined;
+  readonly facts: Facts;
 }
 
 /** The same for a node as a whole. */
 export interface NodeJudge<Facts> {
-  judge(moment: NodeMoment): readonly Facts[];
+  judge(moment: NodeMoment): readonly Placed<Facts>[];
 }
 
 /** Whether a message comes back again and again without a delay that its consumer or its queue has chosen. */

@@ -1,6 +1,6 @@
 import type { Refusal } from '../../security/recent-refusals.js';
 import type { FactsByCode } from '../findings.js';
-import { GAP_MS_MAX, PATIENCE_MS, type NodeJudge, type NodeMoment } from './judge.js';
+import { GAP_MS_MAX, PATIENCE_MS, type NodeJudge, type NodeMoment, type Placed } from './judge.js';
 
 type Facts = FactsByCode['senders-refused'];
 
@@ -11,7 +11,7 @@ export class RefusedSenders implements NodeJudge<Facts> {
     { readonly refusal: Refusal; readonly since: number; readonly lastAt: number }
   >();
 
-  judge({ now, refusals }: NodeMoment): readonly Facts[] {
+  judge({ now, refusals }: NodeMoment): readonly Placed<Facts>[] {
     for (const [key, { lastAt }] of this.#runs) if (now - lastAt > GAP_MS_MAX) this.#runs.delete(key);
     for (const refusal of refusals) {
       const key = runKeyOf(refusal);
@@ -22,7 +22,7 @@ export class RefusedSenders implements NodeJudge<Facts> {
         ({ refusal, since, lastAt }) =>
           lastAt - since >= PATIENCE_MS && (refusal.cause !== 'alarm' || lastAt === now),
       )
-      .map(({ refusal, since }) => ({ ...refusal, since }));
+      .map(({ refusal, since }) => ({ place: undefined, facts: { ...refusal, since } }));
   }
 }
 

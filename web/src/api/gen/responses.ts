@@ -528,6 +528,10 @@ export type Problem = {
   readonly connection?: ConsumerConnection;
   /** The message that blocks its group, or keeps coming back. Absent if it is only on disk. */ readonly messageId?: string;
   /** That message's group, ordering key or session. */ readonly groupId?: string;
+  /** The subscription that has the problem, where it is shown for its topic. */ readonly related?: {
+    readonly kind: string;
+    readonly id: string;
+  };
 };
 export type ProblemList = {
   /** Those about progress come first. */ readonly problems: ReadonlyArray<{
@@ -548,6 +552,10 @@ export type ProblemList = {
     readonly connection?: ConsumerConnection;
     /** The message that blocks its group, or keeps coming back. Absent if it is only on disk. */ readonly messageId?: string;
     /** That message's group, ordering key or session. */ readonly groupId?: string;
+    /** The subscription that has the problem, where it is shown for its topic. */ readonly related?: {
+      readonly kind: string;
+      readonly id: string;
+    };
   }>;
   /** More resources have problems. */ readonly truncated: boolean;
   /** False if a node of the cluster has not answered, or runs an earlier release. */ readonly isComplete: boolean;
@@ -1098,7 +1106,7 @@ export type Topology = {
   }>;
   /** The number of nodes before the map was cut. */ readonly total: number;
   readonly truncated: boolean;
-  /** The problems that belong to no resource. Only administrators see them. */ readonly brokerProblems?: ReadonlyArray<Problem>;
+  /** The problems that belong to no resource of the map. Those about users and connections are only for administrators. */ readonly brokerProblems?: ReadonlyArray<Problem>;
   /** The cluster nodes whose problems are missing, because they have not answered. */ readonly unreachableNodes?: number;
 };
 export type Trace = {

@@ -13,6 +13,8 @@ import type { WebhookQueue, Post } from './webhook-sender.js';
 import type { PublishContext } from '../publishing/context.js';
 import type { AwsContext } from '../../shared/context.js';
 import type { TopicContext } from '../topics/topic-registry.js';
+import { endpointOrigin } from '../../../../transport/outgoing/post-events.js';
+import { targetOfQueue, type Target } from '../../../kit/delivery/target-failures.js';
 
 /** A confirmation request that waits to be posted. It is stored as JSON in a message's body. */
 interface Handshake extends Confirmation {
@@ -110,6 +112,12 @@ export class HandshakeQueue implements WebhookQueue {
 
   constructor(services: PublishContext) {
     this.#services = services;
+  }
+
+  describeTarget(delivery: Delivery | undefined): Target {
+    const { endpoint = '', topicArn = '' } = (delivery && read(delivery)) ?? {};
+    const name = `${endpointOrigin(endpoint)} (to confirm a subscription of ${topicArn})`;
+    return { ...targetOfQueue(HANDSHAKE_CHANNEL, name), key: name };
   }
 
   prepare(): Promise<void> {

@@ -12,7 +12,12 @@ import { ConsumerSource, fixedWindow } from '../../../kit/delivery/consumer-sour
 import { DeliveryLoop, type LoopSignals } from '../../../kit/delivery/delivery-loop.js';
 import { abortedOutcome, type Outcome, type RetryDecision } from '../../../kit/delivery/outcome.js';
 import type { OutgoingHttp, PostOutcome } from '../../../../transport/outgoing/http-client.js';
-import { postDetails, waitDetails, type PostResult } from '../../../../transport/outgoing/post-events.js';
+import {
+  postDetails,
+  postError,
+  waitDetails,
+  type PostResult,
+} from '../../../../transport/outgoing/post-events.js';
 import { retryDelay, type DeliveryPolicy } from '../subscriptions/delivery-policy.js';
 import { pause } from '../../../kit/delivery/pause.js';
 import type { Slots } from '../../../kit/delivery/slots.js';
@@ -25,6 +30,7 @@ import {
 } from '../../functions/async-invocation.js';
 import { setAside, UNTIL_ALLOWED, waitOutcome } from '../../shared/kept-messages.js';
 import { functionNameOfArn } from '../../functions/function-arn.js';
+import type { Target } from '../../../kit/delivery/target-failures.js';
 
 /** The limit on one sender's requests in flight. */
 const SENDER_POSTS_MAX = 16;
@@ -81,6 +87,8 @@ export interface WebhookQueue {
   /** The endpoint's name in message events. */
   readonly endpoint?: string;
   readonly target?: PostTarget | undefined;
+  /** What the list of problems says about the destination of a message, or of all of them. */
+  describeTarget(delivery: Delivery | undefined): Target;
   /** Creates the queue if it is missing. */
   prepare(): Promise<void>;
   policy(delivery: Delivery): DeliveryPolicy;
@@ -123,11 +131,23 @@ export class WebhookSender {
       onAttemptError: ({ message }) =>
         this.#log('error', 'An SNS HTTP delivery failed inside the broker; retrying', { message }),
     });
-    this.#loop = new DeliveryLoop({
+    const targetOf = (delivery: Delivery | undefined): Target => ({
+      ...queue.describeTarget(delivery),
+      isCurrent: () => pauseState.reason === undefined,
+    });
+    this.#loop = new DeliveryLoop<Delivery>({
       broker,
       clock,
       source: this.#source,
       deliver: (delivery, signals) => this.#deliver(delivery, signals),
+      failures: {
+        events: context.events,
+        targetOf,
+        outage() {
+          const cause = queue.target?.outageCause();
+          return cause && { target: targetOf(undefined), error: postError(cause) };
+        },
+      },
       onInternalError: (error) =>
         this.#log('error', 'Internal error in an SNS HTTP delivery worker', { error }),
     });
@@ -202,7 +222,7 @@ export class WebhookSender {
       this.#context.counters.retries++;
       return { kind: 'retry', delayMs: this.#withJitter(seconds * 1_000) };
     };
-    return { kind: 'failed', report: { reason }, policy };
+    return { kind: 'failed', report: { reason }, policy, error: postError(result) };
   }
 
   #retryAsLambda({ receiveCount }: Delivery, reason: string): RetryDecision {

@@ -26,12 +26,14 @@ import { WebhookSender } from './webhook-sender.js';
 import type { SenderContext, WebhookQueue, PostTarget, Post, WebhookCounters } from './webhook-sender.js';
 import { Slots } from '../../../kit/delivery/slots.js';
 import { contentOf } from './webhook-copy.js';
-import { endpointName } from '../../../../transport/outgoing/post-events.js';
+import { endpointName, endpointOrigin } from '../../../../transport/outgoing/post-events.js';
 import { SNS_POINTS } from '../strict-points.js';
 import type { PublishContext } from '../publishing/context.js';
 import type { Functions } from '../../functions/functions.js';
 import type { Queue } from '../../sqs/queues/queue-registry.js';
 import { lambdaTarget } from './lambda-target.js';
+import type { Target } from '../../../kit/delivery/target-failures.js';
+import { topicResource } from '../../shared/access/requirements.js';
 
 /** The limits on requests in flight: to all endpoints together, and to one host. */
 const POSTS_MAX = 256;
@@ -184,6 +186,19 @@ class SubscriptionQueue implements WebhookQueue {
 
   get endpoint(): string {
     return endpointName(this.subscription.record.endpoint);
+  }
+
+  describeTarget(): Target {
+    const { key, record } = this.subscription;
+    return {
+      place: {
+        kind: 'queue',
+        channel: topicResource(record.topic),
+        resource: { kind: 'sns-subscription', id: key },
+      },
+      name: record.protocol === LAMBDA ? record.endpoint : endpointOrigin(record.endpoint),
+      queue: this.channel,
+    };
   }
 
   async prepare(): Promise<void> {

@@ -1,0 +1,97 @@
+import type { ChannelName } from '../../../core/channel-name.js';
+import { BrokerError } from '../../../core/errors.js';
+import type { MessageEvents } from '../../../core/ports/observer.js';
+import type { FailingTarget, Place } from '../../../core/ports/setbacks.js';
+import { cut } from '../refusals/excerpt.js';
+import type { Outcome } from './outcome.js';
+
+/** Most failing targets that one loop remembers. Further ones are not noted. */
+const FAILING_TARGETS_MAX = 100;
+
+/** Where a job goes. */
+export interface Target extends Pick<FailingTarget, 'place' | 'name' | 'queue'> {
+  /** Tells the targets of one loop apart. Absent: the loop has one. */
+  readonly key?: string;
+  /** False once its failures no longer matter, as when its rule is deleted or it is paused for a right. Absent: they do. */
+  readonly isCurrent?: () => boolean;
+}
+
+export interface TargetReport<Job> {
+  readonly events: Pick<MessageEvents, 'setbacks'>;
+  /** It is called only while a target fails. */
+  targetOf(job: Job): Target;
+  /** For a loop that makes no attempts while its target is down: that target and the reason. */
+  outage?(): { readonly target: Target; readonly error: string } | undefined;
+}
+
+/** The one target of a loop that reads a queue. */
+export function targetOfQueue(queue: ChannelName, name: string): Target {
+  const place: Place = { kind: 'queue', channel: queue };
+  return { place, name, queue };
+}
+
+type Entry = { -readonly [K in keyof FailingTarget]: FailingTarget[K] } & Pick<Target, 'isCurrent'>;
+
+/** Remembers which targets of one delivery loop have failed and not recovered. */
+export class TargetFailures<Job> {
+  readonly #report: TargetReport<Job>;
+  readonly #byKey = new Map<string, Entry>();
+  #outage: Entry | undefined;
+
+  constructor(report: TargetReport<Job>) {
+    this.#report = report;
+  }
+
+  open(): void {
+    this.#report.events.setbacks.senders.add(this);
+  }
+
+  close(): void {
+    this.#report.events.setbacks.senders.delete(this);
+  }
+
+  noteOutcome(job: Job, outcome: Outcome): void {
+    const error = errorOf(outcome);
+    if (error !== undefined) this.#noteFailure(job, error);
+    else if (this.#byKey.size > 0 && isAccepted(outcome))
+      this.#byKey.delete(this.#report.targetOf(job).key ?? '');
+  }
+
+  /** For an attempt that has failed inside the broker. */
+  noteError(job: Job, caught: unknown): void {
+    const { kind, message } = BrokerError.from(caught);
+    if (kind !== 'draining' && kind !== 'lease-lost') this.#noteFailure(job, message);
+  }
+
+  failingTargets(): Iterable<FailingTarget> {
+    for (const entry of this.#byKey.values()) if (entry.isCurrent?.() === false) entry.forget();
+    const outage = this.#report.outage?.();
+    if (outage === undefined || outage.target.isCurrent?.() === false) {
+      this.#outage = undefined;
+      return this.#byKey.values();
+    }
+    const entry = this.#outage ?? { attempts: 0, isDown: true, forget: () => (this.#outage = undefined) };
+    return [(this.#outage = Object.assign(entry, outage.target, { error: cut(outage.error) }))];
+  }
+
+  #noteFailure(job: Job, error: string): void {
+    const { key = '', ...target } = this.#report.targetOf(job);
+    const known = this.#byKey.get(key);
+    if (known === undefined && this.#byKey.size >= FAILING_TARGETS_MAX) return;
+    const entry = known ?? { attempts: 0, isDown: false, forget: () => this.#byKey.delete(key) };
+    this.#byKey.set(key, Object.assign(entry, target, { error: cut(error), attempts: entry.attempts + 1 }));
+  }
+}
+
+function errorOf(outcome: Outcome): string | undefined {
+  if (outcome.kind === 'done') return undefined;
+  if (outcome.kind !== 'failed') return outcome.error;
+  return outcome.error ?? outcome.report?.reason ?? 'the message was not accepted';
+}
+
+function isAccepted(outcome: Outcome): boolean {
+  if (outcome.kind === 'settled') return outcome.isUntried !== true;
+  return (
+    outcome.kind === 'done' && outcome.report?.event !== 'dropped' && outcome.report?.event !== 'filtered'
+  );
+}

@@ -1,0 +1,36 @@
+import type { FailingTarget } from '../../../core/ports/setbacks.js';
+import type { FactsByCode } from '../findings.js';
+import { GAP_MS_MAX, PATIENCE_MS, type NodeJudge, type NodeMoment, type Placed } from './judge.js';
+
+type Facts = FactsByCode['delivery-failing'];
+
+interface Run {
+  readonly since: number;
+  /** The last sample before which an attempt has failed. */
+  readonly lastAt: number;
+  readonly attempts: number;
+}
+
+/**
+ * Finds the targets that fail, and fail again a minute later, and have accepted nothing in between. The problem outlasts a long back-off,
+ * as long as messages wait for the target.
+ */
+export class FailingDeliveries implements NodeJudge<Facts> {
+  readonly #runs = new WeakMap<FailingTarget, Run>();
+
+  judge({ now, failingTargets, depthOf }: NodeMoment): readonly Placed<Facts>[] {
+    return failingTargets.flatMap((failing) => {
+      const { place, name: target, error, attempts, isDown } = failing;
+      const waiting = depthOf(failing.queue);
+      const { since, ...before } = this.#runs.get(failing) ?? { since: now, lastAt: now, attempts };
+      const lastAt = isDown || attempts > before.attempts ? now : before.lastAt;
+      if (waiting === 0 && (isDown || now - lastAt > GAP_MS_MAX)) {
+        failing.forget();
+        return [];
+      }
+      this.#runs.set(failing, { since, lastAt, attempts });
+      const keepsFailing = now - since >= PATIENCE_MS && lastAt - since >= GAP_MS_MAX;
+      return keepsFailing ? { place, facts: { target, error, waiting, since } } : [];
+    });
+  }
+}
