@@ -129,7 +129,8 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
     },
     ...stompListeners(stomp),
   ],
-  dialect: ({ connectors }, version) => (connectors.amqp.amqp10Enable ? describeDialect(version) : undefined),
+  dialect: ({ connectors }, version) =>
+    connectors.amqp.amqp10Enable ? describeDialect(version, connectors.amqp.serverVersion) : undefined,
   clientSetup({ connectors: { amqp } }, urlOf) {
     const [user] = withInitialUser(amqp).users;
     const login =

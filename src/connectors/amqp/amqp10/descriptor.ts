@@ -9,16 +9,18 @@ export const VHOST_PREFIX = 'vhost:';
 export const VOLATILE_QUEUE = 'rabbitmq:volatile-queue';
 
 /** RabbitMQ's clients refuse a version below 4, and turn on filters and direct reply-to by it. */
-const RABBITMQ_VERSION = '4.2.0';
+const OLDEST_VERSION = '4.2.0';
 
 const OWN_ADDRESS = /^\/(?:management$|queue$|(?:exchanges?|queues?|topic|amq\/queue)\/)/;
 
-export function greetingOf(version: string): Greeting {
+/** `version` is Polymq's, and `serverVersion` the one of RabbitMQ that AMQP 0-9-1 announces. */
+export function greetingOf(version: string, serverVersion: string): Greeting {
+  const [major = 0, minor = 0] = serverVersion.split('.').map(Number);
   return {
     capabilities: ['LINK_PAIR_V1_0', 'ANONYMOUS-RELAY'],
     properties: {
       product: 'RabbitMQ',
-      version: RABBITMQ_VERSION,
+      version: major > 4 || (major === 4 && minor >= 2) ? serverVersion : OLDEST_VERSION,
       platform: `Polymq ${version}`,
       cluster_name: 'polymq',
       node: NODE,
@@ -26,12 +28,12 @@ export function greetingOf(version: string): Greeting {
   };
 }
 
-export function describeDialect(version: string): DialectDescription {
+export function describeDialect(version: string, serverVersion: string): DialectDescription {
   return {
     name: 'rabbitmq',
     listeners: { amqp: AMQP10_LISTENER, amqps: AMQP10_LISTENER },
     claims: ({ address, capabilities }) => OWN_ADDRESS.test(address) || capabilities.includes(VOLATILE_QUEUE),
     claimsHostname: (hostname) => hostname.startsWith(VHOST_PREFIX),
-    greeting: greetingOf(version),
+    greeting: greetingOf(version, serverVersion),
   };
 }

@@ -102,7 +102,7 @@ class RabbitMqDialect implements Dialect {
         CONDITIONS.unauthorizedAccess,
         'A valid login is required. Connect with SASL PLAIN',
       );
-    const answer = openAnswerOf(greetingOf(this.#context.version));
+    const answer = openAnswerOf(greetingOf(this.#context.version, this.#context.config.serverVersion));
     if (this.#transport.isClosed) return answer;
     const vhost = hostname.startsWith(VHOST_PREFIX) ? hostname.slice(VHOST_PREFIX.length) : '/';
     if (vhost === '' || Buffer.byteLength(vhost) > NAME_CHARACTERS_MAX)

@@ -232,7 +232,8 @@ export class StompConnection implements PeerConnection, BudgetedLine {
       version,
       session: this.#session.id,
       'heart-beat': `${heartbeats.toClient * 1000},${heartbeats.fromClient * 1000}`,
-      server: `Polymq/${shared.version}`,
+      // Clients such as stomp-php choose their dialect by this name.
+      server: `${shared.config.serverProduct}/${shared.config.serverVersion}`,
     });
     await amqp.session.vhost.opening;
   }
