@@ -1,6 +1,7 @@
 import { otherFormatOf } from '../../input/files/other-formats.js';
 import { ContentError } from '../../input/files/problem.js';
 import type { ForeignFile, ImportedFile, ImportOptions } from '../../connectors/kit/importer.js';
+import type { ChartValues } from '../kubemq/import/chart-values.js';
 import { DESCRIPTORS } from '../serving/connectors.js';
 import { about, inputsOf, KNOWN_FORMATS, type Input } from './inputs.js';
 
@@ -9,7 +10,12 @@ const PLACED = /^.*?\.(tf|tofu|tfvars|json)(:\d+)?: /i;
 
 const HCL = /^(resource|module) +"[\w-]+"/m;
 
-interface Converted extends ImportedFile {
+interface Imported extends ImportedFile {
+  /** Of a file that describes an installation on Kubernetes. */
+  readonly chartValues?: ChartValues | undefined;
+}
+
+interface Converted extends Imported {
   readonly path: string;
 }
 
@@ -24,11 +30,13 @@ export async function convertPaths(paths: readonly string[], options: ImportOpti
       settings,
       notes,
       missingParameters = [],
+      chartValues,
     } = await about(path, () => convert(input, options, together));
     converted.push({
       path,
       settings,
       missingParameters,
+      chartValues,
       notes: notes.map((note) => ('folder' in input && PLACED.test(note) ? note : `${path}: ${note}`)),
     });
   }
@@ -39,7 +47,7 @@ async function convert(
   input: Input,
   options: ImportOptions,
   together: readonly ForeignFile[],
-): Promise<ImportedFile> {
+): Promise<Imported> {
   if (!('file' in input)) {
     const { importConfiguration, importShown } = await import('./terraform/index.js');
     return 'shown' in input ? importShown(input.shown, options) : importConfiguration(input, options);
@@ -50,6 +58,8 @@ async function convert(
     const imported = await importer?.(file, options, together);
     if (imported !== undefined) return imported;
   }
+  const ofKubemq = (await import('../kubemq/import/index.js')).importKubemqFile(file);
+  if (ofKubemq !== undefined) return ofKubemq;
   if (HCL.test(file.text))
     throw new ContentError('this looks like a Terraform file. Its name must end with .tf');
   const other = otherFormatOf(file.text, 'import');

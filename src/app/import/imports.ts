@@ -6,6 +6,7 @@ import { ConfigError } from '../../ops/config/load.js';
 import { readValue } from '../../ops/config/read-value.js';
 import { withoutPasswords } from '../../ops/config/setting.js';
 import type { Source } from '../../ops/config/source.js';
+import type { ChartValues } from '../kubemq/import/chart-values.js';
 import { SETTINGS } from '../settings.js';
 import { convertPaths } from './convert.js';
 import { mergeSetting } from './merge.js';
@@ -14,11 +15,15 @@ import { IMPORT_POINTS } from './strict-points.js';
 export interface ImportRequest extends ImportOptions {
   /** Files and folders. */
   readonly files: readonly string[];
+  /** The caller prints the result, so it can take `chartValues`. */
+  readonly isPrinted?: boolean;
 }
 
 export interface Imports {
   /** The imported settings by key. A list includes the entries that were given. Other settings that were given are left out. */
   readonly values: ReadonlyMap<string, unknown>;
+  /** In place of `values`, if the only file describes an installation on Kubernetes. */
+  readonly chartValues: ChartValues | undefined;
   /** What was left out, and the conflicts. */
   readonly notes: readonly string[];
   /** Throws ConfigError if something was skipped, and this value of `STRICT_POINTS` forbids that. */
@@ -30,6 +35,11 @@ export async function readImports(request: ImportRequest, given: readonly Source
   const values = new Map<string, unknown>();
   const notes: string[] = [];
   const converted = await convertPaths(request.files, request);
+  const installation = converted.find(({ chartValues }) => chartValues !== undefined);
+  if (installation !== undefined && (request.isPrinted !== true || converted.length > 1))
+    throw new ConfigError([
+      `${installation.path}: this describes KubeMQ on Kubernetes. Convert it by itself with \`polymq import\`, which prints values for the Helm chart`,
+    ]);
   for (const { path: file, ...imported } of converted) {
     for (const note of imported.notes) notes.push(note);
     for (const setting of SETTINGS.filter(({ key }) => key in imported.settings)) {
@@ -65,5 +75,5 @@ export async function readImports(request: ImportRequest, given: readonly Source
     if (hasSkipped(notes) && selectPoints(false, points)(point))
       throw new ConfigError([...notes, `the import is incomplete (strict point ${point.name})`]);
   };
-  return { values, notes, requireComplete };
+  return { values, chartValues: installation?.chartValues, notes, requireComplete };
 }

@@ -13,6 +13,7 @@ import { CONFIGURATION_FILE, filesOf, rootModulesBelow, VARIABLES_FILE } from '.
 /** The files that can be converted, as part of a sentence. */
 export const KNOWN_FORMATS = [
   ...DESCRIPTORS.flatMap(({ importer }) => importer?.formats ?? []),
+  "KubeMQ's config.yaml, a KubemqCluster, or the values of KubeMQ's Helm chart",
   'Terraform files, their folder, or the output of `terraform show -json`',
 ].join('; ');
 

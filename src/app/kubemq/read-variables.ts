@@ -21,8 +21,9 @@ const PATTERNS = ROWS.flatMap((row) =>
     .map((name) => ({ row, pattern: new RegExp(`^${name.replaceAll('*', '.*')}$`) })),
 );
 const OWN_SETTINGS: ReadonlyMap<string, Setting> = new Map(SETTINGS.map((one) => [one.environment, one]));
-const OWN_NAMES: ReadonlySet<string> = new Set(
-  SETTINGS.flatMap((one) => [one.environment, ...one.otherEnvironments]),
+/** Also by their other names. */
+export const OWN_NAMES: ReadonlyMap<string, Setting> = new Map(
+  SETTINGS.flatMap((one) => [one.environment, ...one.otherEnvironments].map((name) => [name, one])),
 );
 
 interface Findings {
@@ -134,23 +135,41 @@ function convert(row: Alias, name: string, setting: Setting, environment: Enviro
   throw new ContentError([...problem.path.slice(-1), problem.text].join(' '));
 }
 
-/** One line for each of KubeMQ's variables that has no effect. `file` is Polymq's own configuration file. */
+interface UnsupportedVariable {
+  readonly name: string;
+  readonly advice: string;
+  /** Ignoring it would leave a port more open than in KubeMQ. */
+  readonly isOpen: boolean;
+}
+
+/** KubeMQ's variables that have no effect. `file` is Polymq's own configuration file. */
+export function unsupportedVariables(
+  environment: Environment,
+  config: Config,
+  file: string | undefined,
+): readonly UnsupportedVariable[] {
+  return Object.entries(environment).flatMap(([name, text]) => {
+    const row = rowsOf(name).find((one) => one.kind === 'unsupported');
+    if (row === undefined || text === undefined || isServiceLink(name, text)) return [];
+    if ((text === '' && row.countsEmpty !== true) || row.isSilent?.(text.trim(), config, file) === true)
+      return [];
+    return { name, advice: row.advice, isOpen: row.guard?.isOpen(config) === true };
+  });
+}
+
+/** One line for each of `unsupportedVariables`. */
 export function checkUnsupportedVariables(
   environment: Environment,
   config: Config,
   file: string | undefined,
 ): Findings {
   const findings: Findings = { problems: [], warnings: [] };
-  for (const [name, text] of Object.entries(environment)) {
-    const row = rowsOf(name).find((one) => one.kind === 'unsupported');
-    if (row === undefined || text === undefined || isServiceLink(name, text)) continue;
-    if ((text === '' && row.countsEmpty !== true) || row.isSilent?.(text.trim(), config, file) === true)
-      continue;
-    if (row.guard?.isOpen(config) === true)
+  for (const { name, advice, isOpen } of unsupportedVariables(environment, config, file)) {
+    if (isOpen)
       findings.problems.push(
-        `${name}: can guard a port in KubeMQ, and would not here. ${row.advice} Then remove ${name}`,
+        `${name}: can guard a port in KubeMQ, and would not here. ${advice} Then remove ${name}`,
       );
-    else findings.warnings.push(`KubeMQ's variable ${name} is ignored. ${row.advice}`);
+    else findings.warnings.push(`KubeMQ's variable ${name} is ignored. ${advice}`);
   }
   return findings;
 }

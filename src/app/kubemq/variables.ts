@@ -122,7 +122,7 @@ export const KUBEMQ_VARIABLES: Readonly<Record<string, readonly Row[]>> = {
     ),
     unsupported(
       'CONFIG',
-      "Polymq does not read KubeMQ's configuration file. Give its settings as variables.",
+      "Polymq does not read KubeMQ's configuration file. `polymq import` converts it, if it is in YAML.",
       {
         isSilent: (text, config, file) => !isDeployed(config) || !isGuardingFile(text, file),
         guard: {

@@ -11,8 +11,14 @@ interface Format {
   readonly isImportable?: boolean;
 }
 
+/** Keys that KubeMQ's `config.yaml` has, and neither Polymq's file nor a KubemqCluster. */
+export const KUBEMQ_CONFIG =
+  /^(configdata|broker):|\b(clean[sS]tore|storepath|max(retention|queues|receivecount)|subbuffsize|jwtconfig|bodylimit):|^connectors:\s*\n(?:(?:[ #].*)?\n)*? {1,4}(grpc|rest):/m;
+
 /** The first format that matches is reported. */
 const FORMATS: readonly Format[] = [
+  { pattern: /^kind: *["']?KubemqCluster/m, name: 'a KubemqCluster resource', isImportable: true },
+  { pattern: KUBEMQ_CONFIG, name: "KubeMQ's config.yaml", isImportable: true },
   {
     kind: 'definitions',
     pattern: /"(rabbit_version|rabbitmq_version|vhosts|auto_delete|destination_type)"\s*:/,

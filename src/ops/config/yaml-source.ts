@@ -1,6 +1,6 @@
 import { dirname, resolve } from 'node:path';
 import { printableKey } from '../../input/files/conform.js';
-import { importHintOf, otherFormatOf } from '../../input/files/other-formats.js';
+import { importHintOf, KUBEMQ_CONFIG, otherFormatOf } from '../../input/files/other-formats.js';
 import { ContentError, fileAndLine, textOfPath, type Path } from '../../input/files/problem.js';
 import { asText } from '../../input/files/scalars.js';
 import { closestName, didYouMean } from '../../input/files/suggest.js';
@@ -11,6 +11,8 @@ import type { NamedValue } from './rival-names.js';
 import { SettingKeys } from './setting-keys.js';
 import type { Setting } from './setting.js';
 import { sourceWithNames, type Source } from './source.js';
+
+const TYPING_ERRORS_MAX = 3;
 
 /** A setting as the file gives it. */
 interface Entry extends ReturnType<typeof expandVariables> {
@@ -62,6 +64,9 @@ export function yamlSource(
   visit(document.value, []);
   const hint = problems.length > 0 ? importHintOf(file, text) : undefined;
   if (hint !== undefined && !hasGroups(document.value, keys)) return sourceWithout([hint]);
+  // KubeMQ's file has some of our groups, so a few of its keys may also be typing errors in ours.
+  if (hint !== undefined && KUBEMQ_CONFIG.test(text))
+    return sourceWithout([...(problems.length > TYPING_ERRORS_MAX ? [] : problems), hint]);
   if (problems.length > 0 && entries.size === 0 && !hasGroups(document.value, keys)) {
     const other = otherFormatOf(text, 'configuration');
     if (other !== undefined) return sourceWithout([`${file}: ${other}`]);

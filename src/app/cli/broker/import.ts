@@ -6,8 +6,11 @@ import { ConfigError } from '../../../ops/config/load.js';
 import { strictPointProblems } from '../../../ops/config/test-api.js';
 import { readImports } from '../../import/imports.js';
 import { KNOWN_FORMATS } from '../../import/inputs.js';
+import type { ChartValues } from '../../kubemq/import/chart-values.js';
 import { addImportOptions, importRequestOf } from './import-options.js';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
+
+const CHART_HEAD = "# Values for Polymq's Helm chart. See docs/kubernetes.md.\n";
 
 export function importCommand(program: Command, terminal: Terminal): void {
   const command = program
@@ -22,12 +25,15 @@ export function importCommand(program: Command, terminal: Terminal): void {
       const problems = strictPointProblems(flags.strictPoints ?? '');
       if (problems.length > 0) throw new CommandFailure(EXIT.usage, problems);
       try {
-        const { values, notes, requireComplete } = await readImports({
+        const { values, chartValues, notes, requireComplete } = await readImports({
           ...importRequestOf(command, terminal.environment),
           files,
+          isPrinted: true,
         });
         requireComplete(flags.strictPoints ?? terminal.environment['STRICT_POINTS'] ?? '');
-        terminal.out(yamlOf(values));
+        terminal.out(
+          chartValues === undefined ? configurationOf(values) : `${CHART_HEAD}${yamlOf(chartValues)}`,
+        );
         if (hasSkipped(notes))
           terminal.error(
             'polymq: the import is incomplete. To make that an error, add --strict-points import-skipped\n',
@@ -40,8 +46,12 @@ export function importCommand(program: Command, terminal: Terminal): void {
   );
 }
 
-function yamlOf(values: ReadonlyMap<string, unknown>): string {
+function configurationOf(values: ReadonlyMap<string, unknown>): string {
+  return yamlOf(Array.from(values, ([key, value]) => [key.split('.'), escapeVariables(value)]));
+}
+
+function yamlOf(values: ChartValues): string {
   const document = new Document({}, { aliasDuplicateObjects: false });
-  for (const [key, value] of values) document.setIn(key.split('.'), escapeVariables(value));
+  for (const [path, value] of values) document.setIn(path, value);
   return document.toString({ lineWidth: 0 });
 }
