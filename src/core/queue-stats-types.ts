@@ -21,6 +21,8 @@ export interface QueueStats {
   readonly firstSequence: number;
   readonly lastSequence: number;
   readonly sent: number;
+  /** The dead letters and moved messages that it has received and `sent` does not count. Absent: none. */
+  readonly movedIn?: number | undefined;
   readonly delivered: number;
   readonly acknowledged: number;
   readonly expired: number;

@@ -83,6 +83,8 @@ export interface Connector {
   connections(): Iterable<ClientConnection>;
   /** How many messages were published since the last call to each of its topics that have no log to count them. */
   takePublishCounts?(): Iterable<{ readonly kind: string; readonly id: string; readonly count: number }>;
+  /** How many messages were published since the last call that went to no queue, no log and not through `Broker.live`. */
+  takeUnstoredCount?(): number;
   /** The messages that it kept instead of sending them. Undefined while it captures none. */
   captures?(): Captures | undefined;
   /**

@@ -71,6 +71,7 @@ function createServer(config: MqttConfig, context: ServerContext): ProtocolServe
     lead: () => services.lead(),
     warnOfConfiguration: () => services.warnOfConfiguration(),
     takePublishCounts: () => Array.from(recent.takeCounts(), ([id, count]) => ({ kind: TOPIC, id, count })),
+    takeUnstoredCount: () => recent.takeUnstored(),
     slowMetrics: async () => services.metrics(),
     saveResources: () => ({
       isClientQueue,

@@ -435,6 +435,7 @@ export class QueueService {
       firstSequence: isSmall ? this.#firstSequence(groupedQueue) : 0,
       lastSequence: groupedQueue.nextSequence - 1,
       sent: groupedQueue.sent,
+      movedIn: groupedQueue.movedIn || undefined,
       delivered: groupedQueue.delivered,
       acknowledged: groupedQueue.acknowledged,
       expired: groupedQueue.expired,

@@ -181,8 +181,9 @@ export class History {
     await each(broker.channelNames('queue'), (name) => this.#sampleQueue(round, name));
     await each(broker.channelNames('log'), (name) => this.#sampleLog(round, name));
     await each([broker.live.stats()], ({ published }) => {
-      if (round.records)
-        round.total = { ...round.total, liveRate: rateOf(round, published, this.#livePublished) };
+      const unstored = connectors.reduce((sum, one) => sum + (one.takeUnstoredCount?.() ?? 0), 0);
+      const liveRate = roundRate(rateOf(round, published, this.#livePublished) + rateOf(round, unstored));
+      if (round.records) round.total = { ...round.total, liveRate };
       this.#livePublished = published;
     });
     await each(round.partRates, ([name, inRate]) => {
@@ -215,8 +216,9 @@ export class History {
     const stats = !placement.owns({ queue: name }) ? undefined : broker.queueStats(name, true);
     if (stats?.channel !== name || this.#parts.holdsState?.(stats) === true) return;
     this.#parts.onQueue?.(stats);
-    const { ready, delayed, inFlight, sent, acknowledged, deadLettered } = stats;
-    const isUnused = ready + delayed + inFlight + sent + acknowledged + deadLettered === 0;
+    const { ready, delayed, inFlight, acknowledged, deadLettered } = stats;
+    const arrived = stats.sent + (stats.movedIn ?? 0);
+    const isUnused = ready + delayed + inFlight + arrived + acknowledged + deadLettered === 0;
     if (isUnused && !this.#series.queue.has(name)) return;
     const series = this.#open('queue', name);
     const sample = {
@@ -225,11 +227,11 @@ export class History {
       delayed,
       inFlight,
       oldestEnqueuedAt: stats.activity?.oldestEnqueuedAt ?? 0,
-      inRate: rateOf(round, sent, series.sent),
+      inRate: rateOf(round, arrived, series.arrived),
       outRate: rateOf(round, acknowledged, series.acknowledged),
       deadLetterRate: rateOf(round, deadLettered, series.deadLettered),
     };
-    Object.assign(series, { sent, acknowledged, deadLettered });
+    Object.assign(series, { arrived, acknowledged, deadLettered });
     this.#record(round, series, `queue:${name}`, sample);
     if (round.records) round.total = addToTotal(round.total, 'queue', sample);
   }
@@ -238,12 +240,12 @@ export class History {
     const { broker, placement } = this.#parts;
     round.channels++;
     if (!placement.owns({ log: name })) return;
-    const { lastSequence: sent = 0, settings } = broker.logStats(name) ?? {};
+    const { lastSequence = 0, settings } = broker.logStats(name) ?? {};
     // Sequences do not start again when a partition moves to this node.
     const hasMoved = placement.isPartitioned && !this.#series.log.has(name);
     const series = this.#open('log', name);
-    const inRate = hasMoved ? 0 : rateOf(round, sent, series.sent);
-    series.sent = sent;
+    const inRate = hasMoved ? 0 : rateOf(round, lastSequence, series.arrived);
+    series.arrived = lastSequence;
     if (settings?.batchFormat !== undefined && inRate > 0) {
       const whole = settings.partOf ?? name;
       round.partRates.set(whole, (round.partRates.get(whole) ?? 0) + inRate);

@@ -16,7 +16,7 @@ export interface Sample extends Rates {
   readonly oldestEnqueuedAt: number;
   /** Records and events per second that logs have stored. */
   readonly logRate: number;
-  /** Live events, commands and queries per second. */
+  /** Live events, commands and queries per second, and MQTT's messages that no queue gets. */
   readonly liveRate: number;
 }
 
@@ -86,7 +86,7 @@ export function roundRate(rate: number): number {
 /** The history of one resource. It keeps a sample only if it differs from the one before, so an idle resource needs one at most. */
 export class Series {
   /** The resource's counters when it was last sampled. */
-  sent = 0;
+  arrived = 0;
   acknowledged = 0;
   deadLettered = 0;
   /** The number of the round in which it was last sampled. */

@@ -285,6 +285,10 @@ export class HostedConnector implements Connector {
     yield* this.#server?.connections?.() ?? [];
   }
 
+  takeUnstoredCount(): number {
+    return this.#server?.takeUnstoredCount?.() ?? 0;
+  }
+
   takePublishCounts(): ReturnType<NonNullable<Connector['takePublishCounts']>> {
     return this.#server?.takePublishCounts?.() ?? [];
   }

@@ -45,7 +45,13 @@ export interface HostedPorts {
 /** What a protocol does apart from its connections. The host calls `restore`, `start`, `takeOver`, `declarations`, `lead`, `drain` and `stop`, in this order. */
 export interface ProtocolServer<Shared = unknown> extends Pick<
   Connector,
-  'loadResources' | 'takePublishCounts' | 'slowMetrics' | 'sampleReaders' | 'captures' | 'saveResources'
+  | 'loadResources'
+  | 'takePublishCounts'
+  | 'takeUnstoredCount'
+  | 'slowMetrics'
+  | 'sampleReaders'
+  | 'captures'
+  | 'saveResources'
 > {
   readonly hooks: CoreHooks;
   /** Reads the state that its hooks need. They are installed next. */

@@ -139,6 +139,7 @@ export class Publisher {
     recent.note(message.topic, now);
     const may = this.#readersOf(message.topic);
     const { queued, direct, isSubscribed, isOwn } = match({ tree, may }, publication, source, trace);
+    if ((queued ?? bridged) === undefined) recent.unstored++;
     const isMatched = isSubscribed || bridged !== undefined;
     const done = (error: BrokerError | undefined, refused?: ReadonlySet<OutgoingMessage>): void => {
       if (error === undefined) {

@@ -14,6 +14,8 @@ interface Activity {
 
 /** The topics that were published to lately. A topic has no other existence, so the console lists these. */
 export class RecentTopics {
+  /** The publishes that no queue or log has got, since the last `takeUnstored`. */
+  unstored = 0;
   readonly #clock: Clock;
   readonly #topics = new LinkedMap<string, Activity>();
 
@@ -47,6 +49,12 @@ export class RecentTopics {
       activity.count = 0;
       if (count > 0) yield [topic, count];
     }
+  }
+
+  takeUnstored(): number {
+    const { unstored } = this;
+    this.unstored = 0;
+    return unstored;
   }
 
   clear(): void {

@@ -3,7 +3,7 @@ import { countDrops } from '../reports/drops.js';
 import type { Queue } from '../state/grouped-queue.js';
 
 interface OriginRules {
-  /** Whether it counts in its queue's `sent`. */
+  /** Whether it counts in its queue's `sent`. Otherwise it counts in `movedIn`. */
   readonly isSent: boolean;
   /** Whether it counts as a drop if its queue is deleted before it arrives. */
   readonly isDropped: boolean;
@@ -36,6 +36,7 @@ export function landArrival(core: CoreContext, queue: Queue, slot: number, origi
   }
   core.queues.land(queue, slot);
   if (ORIGINS[origin].isSent) queue.groupedQueue.sent++;
+  else queue.groupedQueue.movedIn++;
   return true;
 }
 

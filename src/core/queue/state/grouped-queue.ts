@@ -334,6 +334,7 @@ export class GroupedQueue extends MeteredChannel {
   bytesInMemory = 0;
   bodyBytes = 0;
   sent = 0;
+  movedIn = 0;
   delivered = 0;
   acknowledged = 0;
   expired = 0;

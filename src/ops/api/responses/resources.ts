@@ -60,7 +60,9 @@ export const ResourceStats = object(
     idleMs: v.optional(
       number('The time since the last receive or commit. Absent if there was none since the start.'),
     ),
-    inRate: v.optional(number()),
+    inRate: v.optional(
+      number('Messages that arrived. Those of a queue include dead letters and moved messages.'),
+    ),
     outRate: v.optional(number('Acknowledged messages.')),
     deadLetterRate: v.optional(number('Messages that left the queue as dead letters.')),
   },
@@ -85,9 +87,7 @@ export const Problem = object({
     text('The message that blocks its group, or keeps coming back. Absent if it is only on disk.'),
   ),
   groupId: v.optional(text("That message's group, ordering key or session.")),
-  related: v.optional(
-    object(KEY, 'The subscription that has the problem, where it is shown for its topic.'),
-  ),
+  related: v.optional(object(KEY, 'The subscription that has the problem, where it is shown for its topic.')),
 });
 
 const PROBLEMS = list(Problem, 'What is probably wrong.');
@@ -292,7 +292,7 @@ export const History = object({
         'Records and events that logs have stored. In the sums of `GET /history`, the rates above count only queues.',
       ),
       liveRate: number(
-        'Live events, commands and queries. Only the sums of `GET /history` have them, and only for an administrator.',
+        'Live events, commands and queries, and the MQTT messages that no queue gets. Only the sums of `GET /history` have them, and only for an administrator.',
       ),
     }),
     'Oldest first. Rates are per second.',

@@ -301,7 +301,7 @@ export type History = {
     readonly outRate: number;
     readonly deadLetterRate: number;
     /** Records and events that logs have stored. In the sums of `GET /history`, the rates above count only queues. */ readonly logRate: number;
-    /** Live events, commands and queries. Only the sums of `GET /history` have them, and only for an administrator. */ readonly liveRate: number;
+    /** Live events, commands and queries, and the MQTT messages that no queue gets. Only the sums of `GET /history` have them, and only for an administrator. */ readonly liveRate: number;
   }>;
 };
 export type IdleTimeout = {
@@ -922,7 +922,7 @@ export type ResourceSearchPage = {
   /** Consumers and waiting receives, or the members of a reader. */ readonly consumers?: number;
   /** The age of the oldest ready or in-flight message; 0 if there is none. */ readonly oldestAgeMs?: number;
   /** The time since the last receive or commit. Absent if there was none since the start. */ readonly idleMs?: number;
-  readonly inRate?: number;
+  /** Messages that arrived. Those of a queue include dead letters and moved messages. */ readonly inRate?: number;
   /** Acknowledged messages. */ readonly outRate?: number;
   /** Messages that left the queue as dead letters. */ readonly deadLetterRate?: number;
 };
