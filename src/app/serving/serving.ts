@@ -169,6 +169,7 @@ export class Serving {
       log: log.child({ component: 'security' }),
     });
     this.#security = security;
+    security.reportLoginsTo(this.events.setbacks);
     if (security.tls !== undefined) {
       this.certificates.watchListeners(security.tls);
       this.#credentials.warnOfUncertifiedHosts(security.tls, log);

@@ -9,3 +9,9 @@ export function needsReconnect(caught: unknown): boolean {
     BrokerError.from(caught).errorCode !== 'not-admitted'
   );
 }
+
+/** Whether the cause of an error is the broker's state or a test's fault, so that a client which it disconnects is not to blame. */
+export function isBrokersDoing(caught: unknown): boolean {
+  if (!(caught instanceof BrokerError)) return false;
+  return caught instanceof InjectedFault || ['unavailable', 'draining', 'lease-lost'].includes(caught.kind);
+}

@@ -2,6 +2,8 @@ import { BrokerError, kindForClient, type ErrorKind } from '../../core/errors.js
 import { MqttError, REASON } from './wire/reasons.js';
 import { QuotaExceeded } from '../kit/quotas/quota.js';
 import { chosenError } from '../../core/ports/faults.js';
+import type { ClientFailure } from '../../core/ports/setbacks.js';
+import { isBrokersDoing } from '../kit/reconnect.js';
 
 /** The packets that can carry a failure. Each has its own set of reason codes. */
 type Answer = 'connack' | 'puback' | 'suback' | 'disconnect';
@@ -26,6 +28,13 @@ const REASONS: Readonly<Record<ErrorKind, Record<Answer, number>>> = {
   internal: inAll(REASON.unspecifiedError),
 };
 
+const BY_THE_BROKER: readonly number[] = [
+  REASON.administrativeAction,
+  REASON.serverShuttingDown,
+  REASON.serverUnavailable,
+  REASON.serverBusy,
+];
+
 /** The errors that an `error` fault can name. */
 export const FAULT_ERRORS: Readonly<Record<string, number>> = {
   'Unspecified error': REASON.unspecifiedError,
@@ -43,6 +52,19 @@ export function mqttErrorOf(caught: unknown, answer: Answer): MqttError {
     chosenError(error, FAULT_ERRORS) ?? REASONS[kindForClient(error)][answer],
     error.message,
   );
+}
+
+/** How the list of problems counts an error that ends a connection. Undefined if the client is not to blame, or is a refused sender. */
+export function failureCauseOf(
+  caught: unknown,
+  reason: number,
+  isConnected: boolean,
+): ClientFailure['cause'] | undefined {
+  if (isBrokersDoing(caught) || isInternalError(caught) || BY_THE_BROKER.includes(reason)) return undefined;
+  if (reason === REASON.sessionTakenOver) return 'takeover';
+  if (reason === REASON.keepAliveTimeout) return 'silence';
+  if (reason !== REASON.notAuthorized && reason !== REASON.badUserNameOrPassword) return 'error';
+  return isConnected ? undefined : 'refused-login';
 }
 
 /** Whether the error is a defect of the broker, which must be logged. */

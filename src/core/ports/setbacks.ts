@@ -1,6 +1,9 @@
 // What goes wrong outside the queues, as the search for problems needs it. It stays on its node. See docs/adr/0106.
 import type { ChannelName } from '../channel-name.js';
 
+/** Most different setbacks of one sort between two samples. Further ones are not noted. */
+const RECENT_SETBACKS_MAX = 1_000;
+
 /** Where something has gone wrong. Whoever is told of it must be allowed to read `channel`. */
 export interface Place {
   readonly kind: 'queue' | 'log' | 'events' | 'commands' | 'queries';
@@ -24,7 +27,50 @@ export interface FailingTarget {
   forget(): void;
 }
 
+/** A connection that has ended, or could not log in, through its client's fault. */
+export interface ClientFailure {
+  readonly cause: 'error' | 'silence' | 'takeover' | 'wrong-login' | 'refused-login';
+  readonly listener: string;
+  /** Without the port. */
+  readonly address: string;
+  readonly user: string;
+  /** Its client id, or what it calls its connection. */
+  readonly name: string;
+  readonly reason: string;
+}
+
+/** A member that has made its group rebalance, other than by joining it or by leaving for good. */
+export interface MemberFailure {
+  readonly place: Place;
+  /** Its static id if it has one, and otherwise its client id. */
+  readonly name: string;
+  readonly host: string;
+  readonly reason: string;
+  /** In message time. */
+  readonly at: number;
+  /** When a member that was removed had joined; 0 = before this node became the coordinator. For any other, the same as `at`. */
+  readonly joinedAt: number;
+}
+
+/** The first of each sort of setbacks since `take` was called. */
+export class Recent<T> {
+  #byKey = new Map<string, T>();
+
+  note(key: string, value: T): void {
+    if (this.#byKey.size < RECENT_SETBACKS_MAX && !this.#byKey.has(key)) this.#byKey.set(key, value);
+  }
+
+  take(): ReadonlyMap<string, T> {
+    const taken = this.#byKey;
+    this.#byKey = new Map();
+    return taken;
+  }
+}
+
 export class Setbacks {
+  /** Setbacks with one key are those of one client, or of one member. */
+  readonly clients = new Recent<ClientFailure>();
+  readonly members = new Recent<MemberFailure>();
   /** The running delivery loops. */
   readonly senders = new Set<{ failingTargets(): Iterable<FailingTarget> }>();
 }

@@ -11,6 +11,8 @@ import {
   SubscriberFallingBehind,
 } from './judges/falling-behind.js';
 import type { NodeJudge, PartitionJudge, QueueJudge, SubscriberJudge } from './judges/judge.js';
+import { RebalancingGroups } from './judges/rebalancing-groups.js';
+import { ReconnectingClients } from './judges/reconnecting-clients.js';
 import { RedeliveryLoop } from './judges/redelivery-loop.js';
 import { RefusedSenders } from './judges/refused-senders.js';
 import { StalledConsumers } from './judges/stalled-consumers.js';
@@ -78,6 +80,16 @@ const REFUSAL_ADVICE = {
   'quota-slows': RAISE_QUOTA,
   'quota-refuses': RAISE_QUOTA,
   alarm: 'Drain or purge the longest queues, or give the broker more disk or memory.',
+};
+
+const CHECK_LOGIN = "Correct that client's credentials, or stop it.";
+const RECONNECT_ADVICE = {
+  error:
+    'Correct what that client asks for, or the resource that it asks for. Its own log has the same error.',
+  silence: 'Check the network, and whether long work keeps that client from sending heartbeats.',
+  takeover: 'Give each client its own client id.',
+  'wrong-login': CHECK_LOGIN,
+  'refused-login': CHECK_LOGIN,
 };
 
 /** The problems that each node judges by the progress between its samples. */
@@ -177,6 +189,24 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
       advice:
         'Check the target and its log, or correct its address. Messages that still wait are then delivered.',
     }),
+  },
+  'group-rebalancing': {
+    ofNode: RebalancingGroups,
+    sentence: ({ consumer = '', host, reason }, { lasted }) =>
+      `For ${lasted}, the member '${consumer}' at ${host} has kept making the group rebalance. The last time, ${reason}.`,
+    remedy: () => ({
+      advice:
+        "Check that member's log. If it is slow, raise its max.poll.interval.ms or session.timeout.ms, or lower its max.poll.records. Give each process its own group.instance.id.",
+    }),
+  },
+  'client-reconnecting': {
+    ofNode: ReconnectingClients,
+    sentence({ cause, listener, address, user, name, reason }, { lasted }) {
+      const who = `${name === '' ? 'a client' : `the client '${name}'`}${user === '' || user === name ? '' : ` of the user '${user}'`}`;
+      const what = cause.endsWith('login') ? 'failing to log in' : 'failing and reconnecting';
+      return `For ${lasted}, ${who} at ${address} has kept ${what} on the listener ${listener}. The last reason: ${withStop(reason)}`;
+    },
+    remedy: ({ cause }) => ({ advice: RECONNECT_ADVICE[cause] }),
   },
 };
 

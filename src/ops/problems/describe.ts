@@ -13,7 +13,7 @@ export function describeFinding<Code extends WatchedCode>(
   now: number,
 ): Json<'Problem'> | undefined {
   if (!client.may({ ...source, access: 'read' })) return undefined;
-  const { since, waiting, consumer, messageId, group } = facts;
+  const { since, waiting, consumer, messageId, group, address } = facts;
   const connection = visibleConnection(facts.connection, client);
   const row = WATCHED[code];
   const wording = { client: nameOfClient({ consumer, connection }), lasted: formatSpan(now - since) };
@@ -25,6 +25,7 @@ export function describeFinding<Code extends WatchedCode>(
     waiting,
     consumer,
     connection,
+    address,
     messageId,
     groupId: group,
   };

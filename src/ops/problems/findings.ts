@@ -4,7 +4,7 @@ import type { DropReason } from '../../core/drop-reasons.js';
 import type { NamedConsumer } from '../../core/waiting-types.js';
 import type { AssignedPartition } from '../../connectors/kit/resources/reader-samples.js';
 import type { Refusal } from '../security/recent-refusals.js';
-import type { Place } from '../../core/ports/setbacks.js';
+import type { ClientFailure, MemberFailure, Place } from '../../core/ports/setbacks.js';
 
 interface BaseFacts extends NamedConsumer {
   /** When the node first saw it, in message time. It may have begun earlier. */
@@ -12,6 +12,8 @@ interface BaseFacts extends NamedConsumer {
   readonly waiting?: number;
   readonly messageId?: string | undefined;
   readonly group?: string | undefined;
+  /** Of a client that has no lasting connection. */
+  readonly address?: string;
 }
 
 interface BacklogFacts extends BaseFacts {
@@ -55,6 +57,8 @@ export interface FactsByCode {
   };
   'senders-refused': BaseFacts & Refusal;
   'delivery-failing': BacklogFacts & { readonly target: string; readonly error: string };
+  'group-rebalancing': BaseFacts & Pick<MemberFailure, 'host' | 'reason'>;
+  'client-reconnecting': BaseFacts & ClientFailure;
 }
 
 export type WatchedCode = keyof FactsByCode;

@@ -50,6 +50,8 @@ export class NodeRounds implements Rounds {
     return {
       now,
       refusals,
+      clientFailures: events.setbacks.clients.take(),
+      memberFailures: events.setbacks.members.take(),
       failingTargets: [...events.setbacks.senders].flatMap((sender) => [...sender.failingTargets()]),
       depthOf(queue) {
         const { ready = 0, delayed = 0, inFlight = 0 } = broker.queueStats(queue) ?? {};

@@ -13,6 +13,8 @@ const SLOWING = {
 
 /** Only refusals are delayed, and nothing is locked, so nobody can keep a user out, not even from the same address. */
 export class Attempts implements LoginAttempts {
+  /** Hears of each wrong password, signature or token. `name` is empty unless it is a user's. */
+  onFailed: ((name: string, origin: Origin) => void) | undefined;
   readonly #audit: AuditLog;
   readonly #clock: Clock;
   readonly #isKnown: (name: string) => boolean;
@@ -36,7 +38,9 @@ export class Attempts implements LoginAttempts {
   async failed(name: string, origin: Origin | undefined): Promise<void> {
     if (origin === undefined) return;
     // An unknown name may be a password in the wrong field.
-    this.#audit.record('login-failed', this.#isKnown(name) ? name : '', origin, 'invalid credentials');
+    const shown = this.#isKnown(name) ? name : '';
+    this.#audit.record('login-failed', shown, origin, 'invalid credentials');
+    this.onFailed?.(shown, origin);
     const excess = this.#count(`${origin.protocol} ${origin.address}`) - SLOWING.freeFailures;
     if (excess <= 0) return;
     const delayMs = Math.min(SLOWING.firstDelayMs * excess, SLOWING.delayMsMax);

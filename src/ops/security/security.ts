@@ -43,6 +43,8 @@ import type { NamedResource } from '../../connectors/kit/access/stored-access.js
 import type { RuleStore } from './rule-store.js';
 import type { UserRecord } from './users/record.js';
 import type { ScramStore } from './users/scram-store.js';
+import { noteClientFailure } from '../../connectors/kit/hosting/client-failures.js';
+import type { Setbacks } from '../../core/ports/setbacks.js';
 
 /** The connectors' own lists of credentials. */
 export interface CredentialLists extends ConnectorRights {
@@ -153,6 +155,7 @@ export class Security {
   /** Undefined unless users are declared. */
   readonly users: Directory | undefined;
   readonly provider: OidcProvider | undefined;
+  readonly #attempts: Attempts;
   readonly #refusals = new RecentRefusals();
   readonly #quotas: UserQuotas | undefined;
   readonly #verifier: TokenVerifier | undefined;
@@ -199,6 +202,7 @@ export class Security {
       new SystemClock(),
       (name) => users?.has(name) === true || lists.has(name),
     );
+    this.#attempts = attempts;
     this.identity = config.authentication.enable
       ? { ...this.#requiredLogin(config.authentication, verifier), users, attempts, quotas }
       : { ...NO_IDENTITY, attempts, quotas, sharedPort: lists.sharedPort };
@@ -319,6 +323,14 @@ export class Security {
   #applyPolicy(): void {
     const policy = this.#wholePolicy();
     if (policy !== undefined) this.#gate?.replace(policy);
+  }
+
+  /** From now on, failed logins are noted for the search for problems. */
+  reportLoginsTo(setbacks: Setbacks): void {
+    this.#attempts.onFailed = (user, { protocol: listener, address }) => {
+      const reason = 'Its password, key or token is wrong or has expired';
+      noteClientFailure(setbacks, { cause: 'wrong-login', listener, address, user, name: '', reason });
+    };
   }
 
   /** The senders that a right or a quota has stopped since the last call. */

@@ -23,6 +23,7 @@ import { AmqpError, CONDITIONS, type ErrorInfo } from './types/errors.js';
 import { TransactionParts } from './transaction-parts.js';
 import { inputOf, type ConnectionInput } from '../net/connection-input.js';
 import { PublishLedger } from '../publishes/publish-ledger.js';
+import { reportConnectionFailure } from '../net/connection-failures.js';
 
 /** The time for a client to read the `close` and end its side of the stream. */
 const LINGER_MS = 2_000;
@@ -128,6 +129,8 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
   }
 
   close(error?: ErrorInfo): void {
+    if (error !== undefined && error.condition !== CONDITIONS.connectionForced)
+      this.#reportFailure('error', error);
     this.#finish(error, () => this.#writeClose(error));
   }
 
@@ -274,7 +277,11 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
       this.#hasHeard = false;
       return isActive;
     };
-    const expire = (): void => this.#force(`The client has sent nothing for ${silenceMs} ms`);
+    const expire = (): void => {
+      const description = `The client has sent nothing for ${silenceMs} ms`;
+      this.#reportFailure('silence', { condition: CONDITIONS.connectionForced, description });
+      this.#force(description);
+    };
     return [...timers, watchSilence(this.#clock, silenceMs, takeActivity, expire)];
   }
 
@@ -293,6 +300,12 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
   /** For a cause that passes. rhea, and with it the JavaScript SDK of Service Bus, connects again only after this condition. */
   #force(description: string): void {
     this.close({ condition: CONDITIONS.connectionForced, description });
+  }
+
+  /** A peer that has not finished the handshake may be a probe in another protocol. */
+  #reportFailure(cause: 'error' | 'silence', { condition, description }: ErrorInfo): void {
+    if (this.isClosed || this.isDraining || !this.#handshake.isDone) return;
+    reportConnectionFailure(holderOf(this.#stream), { cause, reason: description ?? condition });
   }
 
   #closeFor(thrown: unknown): void {

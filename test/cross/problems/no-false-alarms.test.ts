@@ -1,12 +1,21 @@
 // What looks like a problem and is none. Each test looks at every sample.
-import { describe, expect, it } from 'vitest';
-import { amqp } from '../../rig/clients/amqp.js';
+import { connect } from 'node:net';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Recent } from '../../../src/core/ports/setbacks.js';
+import type { Json } from '../../../src/ops/api/responses/json.js';
+import { amqp, type AmqpClient } from '../../rig/clients/amqp.js';
+import { amqp10 } from '../../rig/clients/amqp10.js';
 import type { Protocol } from '../../rig/clients/client.js';
 import { kafka } from '../../rig/clients/kafka.js';
+import { MqttConnection } from '../../rig/clients/mqtt-connection.js';
+import { mqtt } from '../../rig/clients/mqtt.js';
 import { native } from '../../rig/clients/native.js';
 import { pubSub } from '../../rig/clients/pubsub.js';
 import { serviceBus } from '../../rig/clients/service-bus.js';
 import { sqs, sqsFifo } from '../../rig/clients/sqs.js';
+import { stomp } from '../../rig/clients/stomp.js';
+import { startServer } from '../../support/broker/server.js';
+import { classicMember, consumerMember, shareMember, type GroupMember } from './group-members.js';
 import { bodies, LEASE_MS, take, useScenes } from './scene.js';
 
 const newScene = useScenes();
@@ -158,4 +167,132 @@ it("a lag that is only a transaction's marker", async () => {
   await consumer.ack(await take(consumer, 1));
   expect(await scene.api.get('kafka-group', scene.name)).toMatchObject({ stats: { lag: 1 } });
   expect(await scene.steps(8)).toEqual([]);
+});
+
+describe('clients that come and go:', () => {
+  it.each([amqp, amqp10, stomp, mqtt, kafka, serviceBus, sqs])(
+    'short-lived ones of $name',
+    async (protocol) => {
+      const scene = newScene();
+      let count = 0;
+      const seen = await scene.steps(4, async () => {
+        const client = await scene.connect(protocol);
+        await client.create(scene.name);
+        if (count++ % 2 === 0) await client.close();
+        else client.cut();
+      });
+      expect(seen).toEqual([]);
+    },
+  );
+
+  it('health probes, also in the wrong protocol', async () => {
+    const scene = newScene();
+    const probe = async (listener: string, request: string): Promise<void> => {
+      const socket = connect(scene.port(listener), '127.0.0.1').on('error', () => undefined);
+      await new Promise((resolve) => socket.once('close', resolve).resume().end(request));
+    };
+    const probes = ['amqp', 'stomp', 'mqtt', 'kafka', 'aws'].flatMap((listener) =>
+      ['', 'GET /health HTTP/1.1\r\nHost: broker\r\n\r\n\0'].map((request) => () => probe(listener, request)),
+    );
+    expect(await scene.steps(4, () => Promise.all(probes.map((run) => run())))).toEqual([]);
+  });
+
+  it('AMQP clients that ask whether a queue exists, or stand by for an exclusive one', async () => {
+    const scene = newScene();
+    const owner = await scene.connect(amqp);
+    await owner.channel.assertQueue(`${scene.name}-lock`, { exclusive: true });
+    await owner.create(scene.name);
+    await owner.channel.consume(scene.name, () => undefined, { exclusive: true });
+    const refused = async (code: string, ask: (channel: AmqpClient['channel']) => Promise<unknown>) =>
+      expect(ask((await scene.connect(amqp)).channel)).rejects.toThrow(code);
+    const seen = await scene.steps(4, async () => {
+      await refused('404', (channel) => channel.checkQueue('absent'));
+      await refused('405', (channel) => channel.assertQueue(`${scene.name}-lock`, { exclusive: true }));
+      await refused('403', (channel) => channel.consume(scene.name, () => undefined));
+    });
+    expect(seen).toEqual([]);
+  });
+
+  it('MQTT devices that each replace their own connection once', async () => {
+    const scene = newScene();
+    let count = 0;
+    const seen = await scene.steps(4, async () => {
+      const options = { clientId: `device-${++count}` };
+      await MqttConnection.open(scene, options);
+      await (await MqttConnection.open(scene, options)).close();
+    });
+    expect(seen).toEqual([]);
+  });
+
+  it.each([
+    ['classic', classicMember(null)],
+    ['consumer', consumerMember],
+    ['share', shareMember],
+  ])("a rolling restart of a %s group's members", async (_, start) => {
+    const scene = newScene();
+    await scene.api.create('kafka-topic', { name: scene.name });
+    let member: GroupMember | undefined;
+    const seen = await scene.steps(6, async () => {
+      await member?.leave();
+      member = await start(scene, 'app');
+      await member.join();
+    });
+    expect(seen).toEqual([]);
+  });
+
+  it.each([
+    ['classic', classicMember(null)],
+    ['consumer', consumerMember],
+    ['share', shareMember],
+  ])('a job that joins a %s group for each run, on one connection', async (_, start) => {
+    const scene = newScene();
+    await scene.api.create('kafka-topic', { name: scene.name });
+    const member = await start(scene, 'job');
+    expect(await scene.steps(6, () => member.join().then(() => member.leave()))).toEqual([]);
+  });
+
+  it('a consumer group that is scaled up and down', async () => {
+    const scene = newScene();
+    await scene.api.create('kafka-topic', { name: scene.name });
+    const members: GroupMember[] = [];
+    const up = await scene.steps(5, async () => {
+      members.unshift(await consumerMember(scene, 'app'));
+      await members[0]!.join();
+    });
+    expect([up, await scene.steps(5, () => members.pop()!.leave())]).toEqual([[], []]);
+  });
+});
+
+describe('a rolling restart of brokers', () => {
+  const CONNECTED = [native, amqp, amqp10, stomp, mqtt, kafka, serviceBus];
+
+  // A node forgets its findings when it stops, so this looks at what would lead to them.
+  it('blames no client and no member for a stop', async () => {
+    const connectors = { stomp: { enable: true }, kafka: { groupInitialRebalanceDelayMs: 0 } };
+    const server = await startServer({ config: { connectors } });
+    onTestFinished(() => server.stop());
+    const noted = vi.spyOn(Recent.prototype, 'note');
+    for (const protocol of CONNECTED) {
+      const client = await protocol.connect({ port: (listener) => server.address(listener).port });
+      onTestFinished(() => client.cut());
+      const name = `restart-${CONNECTED.indexOf(protocol)}`;
+      await client.create(name);
+      await client.send(name, bodies(1));
+      await take(await client.consume(name, { group: name }), 1);
+    }
+    await server.stop(0);
+    expect(noted.mock.calls).toEqual([]);
+  });
+
+  it('blames no client that is sent to another node again and again', async () => {
+    const scene = newScene();
+    const seen = await scene.steps(4, async () => {
+      for (const protocol of [amqp, amqp10, stomp, mqtt]) await scene.connect(protocol);
+      const { connections } = await scene.api.call<Json<'ConnectionList'>>('GET', 'connections');
+      const open = connections.filter(({ protocol }) => /amqp|stomp|mqtt/i.test(protocol));
+      expect(open.length).toBeGreaterThanOrEqual(4);
+      for (const { id } of open) await scene.api.call('DELETE', `connections/${id}`);
+    });
+    expect(seen).toEqual([]);
+  });
 });

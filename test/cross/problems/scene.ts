@@ -3,7 +3,7 @@ import { expect, onTestFinished } from 'vitest';
 import type { ConfigOverrides } from '../../../src/app/index.js';
 import { SystemClock, type Clock } from '../../../src/base/clock.js';
 import type { Json } from '../../../src/ops/api/responses/json.js';
-import type { Client, Consumer, Delivery, Protocol } from '../../rig/clients/client.js';
+import type { Client, Consumer, Delivery, Login, Protocol } from '../../rig/clients/client.js';
 import { useServer } from '../../support/broker/server.js';
 import { AdminApi } from '../../support/clients/admin-api.js';
 import { KafkaWireClient } from '../../support/clients/kafka-wire.js';
@@ -16,6 +16,11 @@ export type Scene = ReturnType<ReturnType<typeof useScenes>>;
 export const STEP_MS = 35_000;
 export const LEASE_MS = 30_000;
 const HOUR_MS = 3_600_000;
+const ADMIN: Login = { user: 'admin', token: 'password-of-the-tests' };
+
+export const WITH_LOGINS: ConfigOverrides = {
+  authentication: { enable: true, users: [{ name: ADMIN.user, password: ADMIN.token, admin: true }] },
+};
 
 /** Only the steps move time and take samples, however slow the machine is. Short timers still fire, because clients wait for them. */
 function standingClock(): Clock {
@@ -60,9 +65,10 @@ export function useScenes(config: ConfigOverrides = {}) {
       },
     },
   });
+  const ownLogin = config.authentication === undefined ? undefined : ADMIN;
   let scenes = 0;
   return () => {
-    const api = new AdminApi(server());
+    const api = new AdminApi(server(), ADMIN.user, ownLogin?.token);
     const name = `scene-${++scenes}-x`;
     let search = name;
     const port = (listener: string): number => server().address(listener).port;
@@ -76,6 +82,8 @@ export function useScenes(config: ConfigOverrides = {}) {
     };
     return {
       api,
+      port,
+      login: ownLogin,
       name,
       server: server(),
       problems,
@@ -92,15 +100,19 @@ export function useScenes(config: ConfigOverrides = {}) {
         }
         return seen;
       },
-      async connect<C extends Client>(protocol: Protocol<C>): Promise<C> {
-        const client = await protocol.connect({ port });
+      async connect<C extends Client>(protocol: Protocol<C>, login = ownLogin): Promise<C> {
+        const client = await protocol.connect({ port, login });
         onTestFinished(() => client.cut());
         return client;
       },
-      /** Joins the share group that has the scene's name, for the topic of that name. */
-      async shareMember(clientId: string, settings: Record<string, string> = {}): Promise<ShareMember> {
+      async kafkaWire(clientId: string): Promise<KafkaWireClient> {
         const wire = await KafkaWireClient.connect(port('kafka'), clientId);
         onTestFinished(() => wire.close());
+        return wire;
+      },
+      /** Joins the share group that has the scene's name, for the topic of that name. */
+      async shareMember(clientId: string, settings: Record<string, string> = {}): Promise<ShareMember> {
+        const wire = await this.kafkaWire(clientId);
         const all = {
           'share.auto.offset.reset': 'earliest',
           'share.session.timeout.ms': `${HOUR_MS}`,

@@ -14,8 +14,10 @@ export interface TopologyJson {
 export class AdminApi {
   readonly #running: RunningBroker;
   readonly #clientId: string;
+  readonly #password: string | undefined;
 
-  constructor(running: RunningBroker, clientId = 'admin') {
+  constructor(running: RunningBroker, clientId = 'admin', password?: string) {
+    this.#password = password;
     this.#running = running;
     this.#clientId = clientId;
   }
@@ -26,6 +28,9 @@ export class AdminApi {
       method,
       headers: {
         'x-client-id': this.#clientId,
+        ...(this.#password !== undefined && {
+          authorization: `Basic ${btoa(`${this.#clientId}:${this.#password}`)}`,
+        }),
         ...(body !== undefined && { 'content-type': 'application/json' }),
       },
       ...(body !== undefined && { body: JSON.stringify(body) }),

@@ -13,6 +13,7 @@ import { errorName, KafkaError } from '../../../src/connectors/kafka/wire/errors
 import { BrokerError } from '../../../src/core/errors.js';
 import { RegistryStore } from '../../../src/core/registry/registry-store.js';
 import type { Change } from '../../../src/core/registry/types.js';
+import { MessageEvents } from '../../../src/core/ports/observer.js';
 
 const CONFIG = {
   maxGroups: 100,
@@ -29,6 +30,7 @@ export class GroupWorld {
   readonly real = new ManualClock();
   readonly clock = new MovableClock(this.real);
   readonly writes: (readonly Change[])[] = [];
+  readonly events = new MessageEvents();
   failsWrites = false;
   coordinator!: GroupCoordinator;
   groups!: GroupOperations;
@@ -127,6 +129,7 @@ export class GroupWorld {
       clock: this.clock,
       ids: this.#ids,
       log: silentLog,
+      events: this.events,
     });
     this.groups = groupOperations(this.coordinator);
     this.coordinator.lead();

@@ -14,6 +14,7 @@ import { reportRefusedPublish, type RefusalHost } from '../tracing/refused-publi
 import { describeTooLarge } from '../publishing/too-large.js';
 import { awaitCleanUp } from '../channel/remote-queue.js';
 import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.js';
+import { reportError } from './failures.js';
 
 export interface ChannelsHost extends ChannelHost, RefusalHost {
   readonly publisher: Publisher;
@@ -350,6 +351,7 @@ export class Channels {
     }
     if (channel.closed) return;
     if (error.setting !== undefined) this.#host.logRefusal?.(error.setting, error.message);
+    reportError(this.#host.memory, this.#host, error, culprit);
     this.#open.delete(channel.number);
     this.#closing.add(channel.number);
     for (const command of queue.clear()) this.#report(command, AFTER_ERROR);

@@ -35,6 +35,7 @@ import { admitToVhost } from './admission.js';
 import { inputOf, type ConnectionInput, type PauseReason } from '../../../transport/net/connection-input.js';
 import { FRAMING_BYTES } from './publish-scheduler.js';
 import { ProtocolHeader } from '../wire/protocol-header.js';
+import { reportError, reportSilence } from './failures.js';
 
 /**
  * header → handshake → running → closing (we sent connection.close) → closed. A stop closes a connection through `leaving` instead, in which
@@ -205,6 +206,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     this.context.log.warn('Closing an AMQP connection that missed its heartbeats', {
       connection: this.connectionId,
     });
+    reportSilence(this.memory, this.#session);
     this.#socket.destroy();
   }
 
@@ -248,6 +250,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
   closeConnection(error: ReplyError, culprit: MethodName | undefined): void {
     if (this.#phase === 'closing' || this.#phase === 'closed') return;
     if (error.setting !== undefined) logRefusal(this.context, error.setting, error.message);
+    reportError(this.memory, this.#session, error, culprit);
     this.#phase = 'closing';
     // Publishes that were read before the problem stay published.
     this.#session?.publisher.batches.flush();

@@ -16,7 +16,7 @@ import { Output } from './output.js';
 import type { StompContext } from './sessions.js';
 import { refusalOf } from './refusals.js';
 import { StompSession } from './session.js';
-import { FrameParser } from './wire/frame-parser.js';
+import { BodyTooLarge, FrameError, FrameParser } from './wire/frame-parser.js';
 import type { Frame } from './wire/frame.js';
 import { originOfSocket } from '../../../transport/net/consumer-connection.js';
 import type { LoginDeadline } from '../../kit/hosting/login-deadline.js';
@@ -26,6 +26,9 @@ import { OPERATIONS } from './operations/index.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { Heartbeat, type HeartbeatLine } from '../connection/heartbeat.js';
 import { PublishLedger } from '../../../transport/publishes/publish-ledger.js';
+import { holderOf } from '../../../base/memory/holder.js';
+import { reportError, reportSilence } from '../connection/failures.js';
+import { replyErrorOf } from '../errors.js';
 
 export interface StompLine {
   readonly listener: string;
@@ -251,8 +254,19 @@ export class StompConnection implements PeerConnection, BudgetedLine {
   #onError(caught: unknown, receipt?: string): void {
     if (this.#amqp?.running === false) return;
     const error = refusalOf(caught, this.#context.amqp, this.#session);
+    if (error.isFatal) this.#reportFailure(caught, error);
     if (error.isFatal) this.#close(error, receipt);
     else error.writeTo(this.#output, { 'receipt-id': receipt });
+  }
+
+  /** Bad frames before the login may be a probe in another protocol. The text of a later one may quote a header. */
+  #reportFailure(caught: unknown, { title }: StompError): void {
+    const memory = holderOf(this.#line.transport);
+    const session = this.#amqp?.session;
+    const isOwn =
+      caught instanceof StompError || caught instanceof FrameError || caught instanceof BodyTooLarge;
+    if (!isOwn) reportError(memory, session, replyErrorOf(caught), undefined);
+    else if (session !== undefined) reportError(memory, session, new ReplyError(502, title), undefined);
   }
 
   /** Closes the connection once the earlier sends have their receipts. */
@@ -359,6 +373,7 @@ function startHeartbeats(
     },
     onDeadPeer: () => {
       log.warn('Closing a STOMP connection that missed its heartbeats', { peer: transport.remoteAddress });
+      reportSilence(holderOf(transport), undefined);
       socket.destroy();
     },
   });

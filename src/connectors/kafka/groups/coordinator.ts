@@ -37,15 +37,17 @@ import { ActiveGroups } from './active-groups.js';
 import { runInTurns, type Steps } from '../../../base/slices.js';
 import { ShareGroup } from './share/share-group.js';
 import { removeWindows } from './share/windows.js';
+import { RebalanceCauses } from './rebalance-causes.js';
 
 /** As Kafka's `offsets.retention.check.interval.ms`. An empty group without offsets also stays this long. */
 const EXPIRY_PERIOD_MS = 10 * 60_000;
 
-export type CoordinatorContext = Pick<ServerContext, 'clock' | 'ids' | 'log' | 'faults'> & {
-  readonly ownBroker: Pick<PartitionStore, 'registry' | 'change'> & Pick<GroupContext, 'batches'>;
-  /** Present if it holds only the groups of one of a cluster's partitions. */
-  readonly cluster?: { otherGroups(): number; readonly caughtUp: () => Promise<void> };
-};
+export type CoordinatorContext = Pick<ServerContext, 'clock' | 'ids' | 'log' | 'faults'> &
+  Partial<Pick<ServerContext, 'events'>> & {
+    readonly ownBroker: Pick<PartitionStore, 'registry' | 'change'> & Pick<GroupContext, 'batches'>;
+    /** Present if it holds only the groups of one of a cluster's partitions. */
+    readonly cluster?: { otherGroups(): number; readonly caughtUp: () => Promise<void> };
+  };
 
 /** Commits that share a write are reported as one. */
 export interface CommitEvent extends CommittedOffset {
@@ -142,7 +144,10 @@ export class GroupCoordinator {
   #topicsVersion = 0;
   #lastOrder = 0;
 
-  constructor(config: KafkaConfig, { ownBroker, clock, ids, log, faults, cluster }: CoordinatorContext) {
+  constructor(
+    config: KafkaConfig,
+    { ownBroker, clock, ids, log, faults, cluster, events }: CoordinatorContext,
+  ) {
     this.active = faults && new ActiveGroups(config.maxGroups);
     this.absent = new AbsentMembers(realTime(clock));
     this.#registry = ownBroker.registry;
@@ -160,6 +165,7 @@ export class GroupCoordinator {
       ids,
       registry: this.#registry,
       batches: ownBroker.batches,
+      causes: new RebalanceCauses(events?.setbacks, clock),
       save: (groupId, group) => this.#save(groupId, (batch) => putGroup(batch, groupId, group)),
       saveMember: (groupId, member) => this.#save(groupId, (batch) => putMember(batch, groupId, member)),
       topicsVersion: () => this.#topicsVersion,

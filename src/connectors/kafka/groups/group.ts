@@ -6,6 +6,7 @@ import { ErrorCode, KafkaError } from '../wire/errors.js';
 import type { NewOffset } from './offsets.js';
 import type { GroupRecord, GroupType, StoredGroup } from './stored-groups.js';
 import type { BatchLogs } from '../../../core/batch-types.js';
+import type { RebalanceCauses } from './rebalance-causes.js';
 
 /** Kafka's names. `Reconciling` is the rebalance of a group of the type `consumer`. */
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Reconciling' | 'Stable';
@@ -70,6 +71,7 @@ export interface GroupContext {
   readonly ids: IdSource;
   readonly registry: RegistryView;
   readonly batches: BatchLogs;
+  readonly causes: RebalanceCauses;
   /** Resolves when the group, and every commit before it, is durable. The caller need not handle a failure. */
   save(groupId: string, group: StoredGroup): Promise<void>;
   saveMember(groupId: string, member: { readonly id: string }): Promise<void>;

@@ -25,7 +25,7 @@ import { joinedRegistry } from './records.js';
 
 export interface LedPartitionParts {
   readonly config: KafkaConfig;
-  readonly context: Pick<ServerContext, 'ownBroker' | 'clock' | 'ids' | 'log' | 'faults'>;
+  readonly context: Pick<ServerContext, 'ownBroker' | 'clock' | 'ids' | 'log' | 'faults' | 'events'>;
   readonly placement: Placement;
   readonly calls: OtherCoordinators;
   readonly clusterCounts: ClusterCounts;

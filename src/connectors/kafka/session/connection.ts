@@ -7,12 +7,16 @@ import { Login, type LoginParts } from './login.js';
 import { realTime } from '../../../base/clock.js';
 import type { Direction, Pause, Quota } from '../../kit/quotas/quota.js';
 
+let connectionCount = 0;
+
 /** What the handlers of a connection's requests know of it, and keep between requests. */
 export class Connection {
   readonly context: SessionContext;
   readonly listener: string;
   readonly socket: Socket;
   readonly login: Login;
+  /** Tells it from all other connections, also on other nodes. */
+  readonly key: string;
   /** From the header of its latest request. */
   clientId = '';
   /** From ApiVersions, such as `apache-kafka-java 4.4.0`. */
@@ -39,6 +43,7 @@ export class Connection {
     this.context = context;
     this.listener = context.listener;
     this.socket = context.socket;
+    this.key = `${this.socket.remotePort ?? 0}/${++connectionCount}`;
   }
 
   /** Fires when the connection closes or the broker stops. A request that waits must end then. */

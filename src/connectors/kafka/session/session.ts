@@ -14,6 +14,8 @@ import type { Handlers } from './handler.js';
 import { releasePages } from './page-buffers.js';
 import { inputOf, type ConnectionInput, type PauseReason } from '../../../transport/net/connection-input.js';
 import { writeOutput } from '../../../transport/net/socket-memory.js';
+import { holderOf } from '../../../base/memory/holder.js';
+import { reportConnectionFailure } from '../../../transport/net/connection-failures.js';
 
 /** The size of a SASL message, and of any request before a required login. It holds the longest token. */
 const ANONYMOUS_REQUEST_BYTES_MAX = 32 * 1024;
@@ -247,5 +249,17 @@ export class KafkaSession implements Session {
       context.log.debug('Closed a Kafka connection', { peer, reason: caught.message });
     } else if (BrokerError.from(caught).kind === 'internal')
       context.log.error('Internal error while serving a Kafka request', { peer, error: caught });
+    this.#reportFailure(caught);
+  }
+
+  /** A peer that has sent no client id may be a probe in another protocol. */
+  #reportFailure(caught: unknown): void {
+    const { socket, clientId } = this.#connection;
+    const isLogin = caught instanceof BrokerError && caught.kind === 'unauthenticated';
+    if (!isLogin && !(caught instanceof MalformedRequest && clientId !== '')) return;
+    reportConnectionFailure(holderOf(socket), {
+      cause: isLogin ? 'refused-login' : 'error',
+      reason: caught.message,
+    });
   }
 }

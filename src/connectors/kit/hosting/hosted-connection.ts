@@ -21,6 +21,9 @@ import { type Credentials, prove } from '../access/logins.js';
 import { LoginDeadline } from './login-deadline.js';
 import type { ConnectionRules } from '../descriptor.js';
 import { inputOf } from '../../../transport/net/connection-input.js';
+import { holderOf } from '../../../base/memory/holder.js';
+import { onConnectionFailure } from '../../../transport/net/connection-failures.js';
+import { noteClientFailure } from './client-failures.js';
 
 /** One client's connection: it waits for the protocol's code, and keeps track of who has logged in. */
 export class HostedConnection implements PeerConnection {
@@ -57,6 +60,12 @@ export class HostedConnection implements PeerConnection {
     (socket as EventEmitter).once(HANDED_OVER, stopWatching).once('close', () => {
       stopWatching();
       this.destroy();
+    });
+    onConnectionFailure(holderOf(socket), ({ cause, reason, ...given }) => {
+      const known = this.describe();
+      const { user = known.user ?? '', name = known.name ?? '' } = given;
+      const { address } = originOfSocket(socket);
+      noteClientFailure(events.setbacks, { cause, listener, address, user, name, reason });
     });
     const logIn: SessionContext['logIn'] = (credentials) => this.#logIn(credentials);
     opening

@@ -6,7 +6,7 @@ import { holderOf } from '../../../base/memory/holder.js';
 import { dropsConnection } from '../../../core/ports/faults.js';
 import type { Session as KitSession, SessionContext } from '../../kit/hosting/protocol.js';
 import { needsReconnect } from '../../kit/reconnect.js';
-import { isInternalError, mqttErrorOf } from '../errors.js';
+import { failureCauseOf, isInternalError, mqttErrorOf } from '../errors.js';
 import type { Shared } from '../shared.js';
 import { parseSubscription } from '../topics/filters.js';
 import { shareChannel, topicChannel } from '../topics/names.js';
@@ -24,6 +24,7 @@ import { inputOf, type ConnectionInput, type PauseReason } from '../../../transp
 import { BrokerError } from '../../../core/errors.js';
 import { OPERATIONS } from '../operations/index.js';
 import { reportRefused } from '../publishing/incoming.js';
+import { reportConnectionFailure } from '../../../transport/net/connection-failures.js';
 
 /** Of the CONNECT, where a login is required. */
 const LOGIN_BYTES_MAX = 64 * 1024;
@@ -187,6 +188,8 @@ export class Connection implements KitSession, PeerConnection {
     if (reason === REASON.malformedPacket || reason === REASON.protocolError)
       shared.counters.protocol_errors_total++;
     if (peer === undefined) shared.counters.refused_connects_total++;
+    const cause = version === undefined ? undefined : failureCauseOf(error, reason, peer !== undefined);
+    if (cause !== undefined) reportConnectionFailure(holderOf(context.socket), { cause, reason: message });
     // MQTT.js and Mosquitto's clients give up after any refusing CONNACK, even "Server unavailable", but retry when the connection closes.
     if (reason === REASON.serverUnavailable && needsReconnect(error)) return;
     if (peer === undefined && version !== undefined)

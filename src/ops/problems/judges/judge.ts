@@ -9,7 +9,7 @@ import {
 import type { NamedConsumer } from '../../../core/waiting-types.js';
 import type { Refusal } from '../../security/recent-refusals.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { FailingTarget, Place } from '../../../core/ports/setbacks.js';
+import type { ClientFailure, FailingTarget, MemberFailure, Place } from '../../../core/ports/setbacks.js';
 
 /** No stall is reported sooner. With the time between samples, that is still less than two minutes. */
 export const PATIENCE_MS = 90_000;
@@ -82,6 +82,8 @@ export interface NodeMoment {
   readonly now: number;
   /** Since the sample before. */
   readonly refusals: readonly Refusal[];
+  readonly clientFailures: ReadonlyMap<string, ClientFailure>;
+  readonly memberFailures: ReadonlyMap<string, MemberFailure>;
   readonly failingTargets: readonly FailingTarget[];
   /** All messages of a queue or message group; 0 if it does not exist. */
   readonly depthOf: (queue: ChannelName) => number;

@@ -39,9 +39,11 @@ export interface ConsumerOptions {
   readonly arguments: FieldTable;
 }
 
+export class InExclusiveUse extends ReplyError {}
+
 /** The AMQP error for a consumer that the broker refuses with `forbidden`. */
 export function inExclusiveUse(queue: Queue, vhost: string): ReplyError {
-  return new ReplyError(403, `queue '${queue.name}' in vhost '${vhost}' in exclusive use`);
+  return new InExclusiveUse(403, `queue '${queue.name}' in vhost '${vhost}' in exclusive use`);
 }
 
 /** Starts a consumer in the broker with credit for `credit` messages. */

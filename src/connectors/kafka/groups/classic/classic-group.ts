@@ -35,6 +35,8 @@ export class ClassicGroup implements Group {
   readonly #id: string;
   readonly #context: GroupContext;
   readonly #machine: Rebalancer;
+  /** The generation that followed the last join of a stable group's own member. */
+  #generationOfRejoin: number | undefined;
 
   constructor(id: string, context: GroupContext, stored: StoredGroup) {
     this.#id = id;
@@ -85,10 +87,23 @@ export class ClassicGroup implements Group {
       return { errorCode: ErrorCode.MEMBER_ID_REQUIRED, memberId: id };
     }
     const restarted = isNew ? memberList.withInstanceId(profile.instanceId) : undefined;
-    if (restarted !== undefined)
+    const { causes, clock } = this.#context;
+    if (restarted !== undefined) {
+      // A process that has closed its connection has been restarted.
+      if (restarted.connection?.aborted !== true) causes.note(this.#id, profile, 'replaced');
       return this.#replace(Object.assign(restarted, { profile, connection }), id, request.version);
+    }
     if (isNew || (profile.instanceId === null && memberList.takePromise(id))) {
-      const member: Member = { id, profile, assignment: NO_BYTES, connection };
+      const { connectionKey } = request;
+      const member: Member = {
+        id,
+        profile,
+        assignment: NO_BYTES,
+        connection,
+        connectionKey,
+        joinedAt: clock.now(),
+      };
+      if (connectionKey !== undefined) causes.noteJoined(this.#id, connectionKey, profile);
       machine.record = { ...machine.record, protocolType: request.protocolType };
       memberList.add(member);
       return this.#awaitGeneration(member);
@@ -100,7 +115,16 @@ export class ClassicGroup implements Group {
     // Such a member has missed the answer to its join. A stable group's leader joins when it sees that topics have changed.
     const isRepeat =
       machine.state === 'CompletingRebalance' || (machine.state === 'Stable' && id !== this.record.leaderId);
-    return isUnchanged && isRepeat ? machine.joinResultOf(member) : this.#awaitGeneration(member);
+    if (isUnchanged && isRepeat) return machine.joinResultOf(member);
+    if (machine.state === 'Stable') this.#noteRejoin(member);
+    return this.#awaitGeneration(member);
+  }
+
+  /** With a cooperative assignor, one such join follows every change of the members. So only the next one in a row is reported. */
+  #noteRejoin({ profile }: Member): void {
+    const { generation } = this.record;
+    if (generation === this.#generationOfRejoin) this.#context.causes.note(this.#id, profile, 'rejoined');
+    this.#generationOfRejoin = generation + 1;
   }
 
   /** Resolves when the leader's assignment is durable. */
@@ -140,6 +164,9 @@ export class ClassicGroup implements Group {
         return (caught as KafkaError).code;
       }
     });
+    for (const member of leaving)
+      if (member.connectionKey !== undefined)
+        this.#context.causes.noteLeft(this.#id, member.connectionKey, member);
     const savedBefore = this.#machine.saved;
     if (leaving.size > 0) this.#machine.remove([...leaving]);
     // As in Kafka, the group also rebalances if a client leaves that had only been given its id.

@@ -28,6 +28,8 @@ interface Profile {
 export interface JoinRequest extends Profile, Omit<Membership, 'generation'> {
   readonly protocolType: string;
   readonly version: number;
+  /** The same for all requests of one connection. A node of 0.7.0 does not send it. */
+  readonly connectionKey?: string;
 }
 
 export interface JoinResult {
@@ -61,6 +63,9 @@ export interface Member {
   joining?: Deferred<JoinResult> | undefined;
   syncing?: Deferred<SyncResult> | undefined;
   session?: Timer;
+  /** Of its first join, if this coordinator has seen that. */
+  readonly joinedAt?: number;
+  readonly connectionKey?: string | undefined;
   /** Fires when the connection of its latest request closes. */
   connection?: AbortSignal | undefined;
 }

@@ -15,6 +15,7 @@ import {
   type SyncResult,
 } from './member.js';
 import { MemberList } from './member-list.js';
+import type { RebalanceCause } from '../rebalance-causes.js';
 
 export function rebalanceInProgress(): KafkaError {
   return new KafkaError(ErrorCode.REBALANCE_IN_PROGRESS, 'The group is rebalancing. Join it again.');
@@ -45,7 +46,7 @@ export class Rebalancer {
     this.record = record;
     this.state = members.length === 0 ? 'Empty' : 'Stable';
     this.memberList = new MemberList(realTime(context.clock), (member) =>
-      this.remove(member === undefined ? [] : [member]),
+      this.#expel(member === undefined ? [] : [member], 'session-timeout'),
     );
     for (const member of members) this.memberList.add(memberOf(member));
   }
@@ -152,6 +153,12 @@ export class Rebalancer {
     this.state = 'Empty';
   }
 
+  #expel(members: readonly Member[], cause: RebalanceCause): void {
+    for (const { profile, joinedAt } of members)
+      this.#context.causes.noteRemoved(this.#groupId, profile, cause, joinedAt);
+    this.remove(members);
+  }
+
   #setDeadline(delayMs: number, run: () => void): void {
     this.#deadline?.cancel();
     this.#deadline = realTime(this.#context.clock).after(delayMs, run);
@@ -177,8 +184,10 @@ export class Rebalancer {
     this.#isDelayed = false;
     this.#deadline?.cancel();
     for (const member of memberList.all)
-      if (member.joining === undefined && member.profile.instanceId === null)
+      if (member.joining === undefined && member.profile.instanceId === null) {
+        this.#context.causes.noteRemoved(this.#groupId, member.profile, 'late-join', member.joinedAt);
         memberList.remove(member, unknownMember({ groupId: this.#groupId }));
+      }
     const generation = this.record.generation + 1;
     if (memberList.size === 0) {
       this.state = 'Empty';
@@ -205,7 +214,7 @@ export class Rebalancer {
     this.record = { ...this.record, generation, protocol: memberList.electProtocol(), leaderId: leader.id };
     this.#isStoringAssignment = false;
     this.#unsynced = new Set(memberList.all);
-    this.#setDeadline(waitMs, () => this.remove([...this.#unsynced]));
+    this.#setDeadline(waitMs, () => this.#expel([...this.#unsynced], 'late-sync'));
     for (const member of joined) {
       member.joining?.resolve(this.joinResultOf(member));
       member.joining = undefined;

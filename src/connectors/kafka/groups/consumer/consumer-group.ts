@@ -37,6 +37,7 @@ import { findTopic, type Topic } from '../../topics/topics.js';
 import { GROUP_LIMITS } from '../limits.js';
 import { ASSIGNORS } from './assignors.js';
 import { groupSetting } from '../group-settings.js';
+import type { RebalanceCause } from '../rebalance-causes.js';
 
 /**
  * A group of the protocol of KIP-848. Each change of its members or topics begins a group epoch with a new target assignment, and each
@@ -210,6 +211,7 @@ export class ConsumerGroup implements Group {
     const mustAssign = isNewSubscription || this.#assignedAt !== this.#context.topicsVersion();
     if (mustAssign)
       requireRoom(registry, [...this.#all.filter((one) => one !== known).map((one) => one.profile), profile]);
+    this.#noteCause(known, profile, request);
     const member = known ?? newMember('', profile);
     if (request.memberEpoch === JOINING) {
       this.#members.delete(member.id);
@@ -218,6 +220,7 @@ export class ConsumerGroup implements Group {
       const inherited = member.epoch === AWAY ? member.assigned : NO_PARTITIONS;
       member.heldSince = new Map(Array.from(inherited, (key) => [key, JOINING]));
       member.epoch = JOINING;
+      member.joinedAt = this.#context.clock.now();
       member.commitEpochMin = this.record.generation + (isNewSubscription ? 1 : 0);
       this.#members.set(member.id, member);
     }
@@ -227,8 +230,20 @@ export class ConsumerGroup implements Group {
     return member;
   }
 
+  #noteCause(known: Member | undefined, profile: Profile, { memberId, memberEpoch }: HeartbeatRequest): void {
+    const { causes } = this.#context;
+    if (known === undefined || known.epoch === AWAY) causes.noteJoined(this.#id, memberId, profile);
+    else if (memberEpoch === JOINING) causes.note(this.#id, profile, 'rejoined');
+    else if (
+      known.profile.regex !== profile.regex ||
+      !isDeepStrictEqual(known.profile.topicNames, profile.topicNames)
+    )
+      causes.note(this.#id, profile, 'subscription');
+  }
+
   async #leave(request: HeartbeatRequest): Promise<HeartbeatResult> {
     const member = this.#require(request);
+    this.#context.causes.noteLeft(this.#id, member.id, member);
     if (request.memberEpoch === AWAY) {
       // It keeps its partitions until its session ends.
       member.epoch = AWAY;
@@ -265,18 +280,23 @@ export class ConsumerGroup implements Group {
   #renewSession(member: Member): void {
     member.session?.cancel();
     const timeoutMs = Number(groupSetting(this.#context, this.#id, 'consumer.session.timeout.ms'));
-    member.session = this.#evictAfter(member, timeoutMs);
+    member.session = this.#evictAfter(member, timeoutMs, 'session-timeout');
   }
 
   /** A member that does not give up its partitions in time is removed, although it sends heartbeats. */
   #watchRevocation(member: Member): void {
     member.revocation?.cancel();
     member.revocation =
-      member.revoking.size === 0 ? undefined : this.#evictAfter(member, member.profile.rebalanceTimeoutMs);
+      member.revoking.size === 0
+        ? undefined
+        : this.#evictAfter(member, member.profile.rebalanceTimeoutMs, 'late-revocation');
   }
 
-  #evictAfter(member: Member, delayMs: number): Timer {
-    return realTime(this.#context.clock).after(delayMs, () => this.#remove([member]));
+  #evictAfter(member: Member, delayMs: number, cause: RebalanceCause): Timer {
+    return realTime(this.#context.clock).after(delayMs, () => {
+      this.#context.causes.noteRemoved(this.#id, member.profile, cause, member.joinedAt);
+      this.#remove([member]);
+    });
   }
 
   #saveAll(): void {

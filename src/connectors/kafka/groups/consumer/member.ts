@@ -83,6 +83,8 @@ export interface Member extends Epochs {
   mustRevokeAll?: boolean;
   /** The `topicsVersion` of `regexTopics`. */
   matchedAt?: number;
+  /** Absent if it has joined under an earlier coordinator. */
+  joinedAt?: number;
   session?: Timer;
   revocation?: Timer | undefined;
   /** Fires when the connection of its latest heartbeat closes. */

@@ -47,6 +47,8 @@ interface Member {
   readonly stored: StoredMember;
   readonly session: Timer;
   readonly connection?: AbortSignal | undefined;
+  /** Undefined if it has joined under an earlier coordinator. */
+  readonly joinedAt: number | undefined;
   /** Its assignment at its last heartbeat to this coordinator. */
   told?: readonly AssignedTopic[];
 }
@@ -71,7 +73,7 @@ export class ShareGroup implements Group {
     this.#id = id;
     this.#context = context;
     this.record = record;
-    for (const stored of members as readonly StoredMember[]) this.#admit(stored);
+    for (const stored of members as readonly StoredMember[]) this.#admit(stored, undefined);
   }
 
   get summary(): GroupSummary {
@@ -128,7 +130,15 @@ export class ShareGroup implements Group {
     const epoch = this.record.generation;
     const previousEpoch = (epoch === before?.epoch ? before.previousEpoch : before?.epoch) ?? JOINING;
     const rackId = request.rackId ?? before?.rackId ?? null;
-    const member = this.#admit({ id, epoch, previousEpoch, clientId, host, rackId, topicNames }, connection);
+    const { causes, clock } = this.#context;
+    if (known !== undefined && (memberEpoch === JOINING || isNewSubscription))
+      causes.note(this.#id, request, memberEpoch === JOINING ? 'rejoined' : 'subscription');
+    const joinedAt = known === undefined ? clock.now() : known.joinedAt;
+    const member = this.#admit(
+      { id, epoch, previousEpoch, clientId, host, rackId, topicNames },
+      joinedAt,
+      connection,
+    );
     const assignment = this.#assignmentOf(id);
     member.told = assignment;
     if (this.#mustSaveAll) this.#saveAll();
@@ -255,10 +265,13 @@ export class ShareGroup implements Group {
   }
 
   /** Adds or replaces a member, with a new session. */
-  #admit(stored: StoredMember, connection?: AbortSignal): Member {
+  #admit(stored: StoredMember, joinedAt: number | undefined, connection?: AbortSignal): Member {
     const timeoutMs = Number(groupSetting(this.#context, this.#id, 'share.session.timeout.ms'));
-    const session = realTime(this.#context.clock).after(timeoutMs, () => void this.#remove([stored.id]));
-    const member = { stored, session, connection };
+    const session = realTime(this.#context.clock).after(timeoutMs, () => {
+      this.#context.causes.noteRemoved(this.#id, stored, 'session-timeout', joinedAt);
+      void this.#remove([stored.id]);
+    });
+    const member = { stored, session, connection, joinedAt };
     this.#members.get(stored.id)?.session.cancel();
     this.#members.set(stored.id, member);
     return member;

@@ -17,6 +17,7 @@ export const joinGroup: Handler<'JoinGroup'> = {
       protocolType,
       protocols,
       version,
+      connectionKey: connection.key,
     };
     const result = await withGroup(call, groupId, () => shared.groups.join(join, connection.signal));
     return { memberId, protocolName: version >= 7 ? null : '', ...result };
