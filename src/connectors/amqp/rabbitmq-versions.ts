@@ -41,6 +41,24 @@ export interface RabbitMqRules {
   readonly countsOnlyFailures: boolean;
   /** Transient queues, `x-queue-master-locator` and AMQP 1.0's first addresses are turned off (`rabbit_deprecated_features`). */
   readonly deniesDeprecated: boolean;
+  /** The arguments of queues and consumers that other types of queue began to refuse (`capabilities` in `rabbit_quorum_queue`). */
+  readonly quorumOnlyArguments: readonly string[];
+  /** `x-queue-version` can be 1 (`rabbit_amqqueue`). */
+  readonly hasQueueVersion1: boolean;
+  /** Quorum queues have the arguments and policy keys of delayed retries (`rabbit_quorum_queue`). */
+  readonly hasDelayedRetries: boolean;
+  /** A policy can have `consumer-disconnected-timeout` (`rabbit_policies`). */
+  readonly hasDisconnectedTimeout: boolean;
+  /** The words of a topic's binding key that can be `#` (`rabbit_exchange_type_topic`). */
+  readonly hashWildcardsMax: number;
+  /** A passive declaration needs one of the three permissions (`rabbit_channel`). */
+  readonly guardsPassiveDeclarations: boolean;
+  /** Binding a direct reply-to name is forbidden, where it was a missing queue (`rabbit_channel`). */
+  readonly forbidsReplyBindings: boolean;
+  /** An AMQP 1.0 receiver keeps its link after a consumer timeout, and can choose that timeout (`rabbit_amqp_session`). */
+  readonly releasesOverdue: boolean;
+  /** AMQP 1.0's `rejected` names the queue that refused the message, and the reason (`rabbit_amqp_session`). */
+  readonly explainsRejections: boolean;
 }
 
 const MIB = 1024 * 1024;
@@ -65,6 +83,15 @@ export const UNVERSIONED: RabbitMqRules = {
   globalPrefetch: 'both',
   countsOnlyFailures: false,
   deniesDeprecated: false,
+  quorumOnlyArguments: [],
+  hasQueueVersion1: true,
+  hasDelayedRetries: true,
+  hasDisconnectedTimeout: false,
+  hashWildcardsMax: Infinity,
+  guardsPassiveDeclarations: false,
+  forbidsReplyBindings: false,
+  releasesOverdue: false,
+  explainsRejections: false,
 };
 
 const V3_13: RabbitMqRules = {
@@ -77,6 +104,7 @@ const V3_13: RabbitMqRules = {
   takesOverByPriority: false,
   ignoresExclusiveOnQuorum: true,
   globalPrefetch: 'until-replaced',
+  hasDelayedRetries: false,
 };
 
 const V4_0: RabbitMqRules = {
@@ -109,6 +137,21 @@ const V4_3: RabbitMqRules = {
   globalPrefetch: 'per-consumer',
   countsOnlyFailures: true,
   deniesDeprecated: true,
+  quorumOnlyArguments: [
+    'x-consumer-disconnected-timeout',
+    'x-consumer-timeout',
+    'x-delayed-retry-type',
+    'x-delayed-retry-min',
+    'x-delayed-retry-max',
+  ],
+  hasQueueVersion1: false,
+  hasDelayedRetries: true,
+  hasDisconnectedTimeout: true,
+  hashWildcardsMax: 2,
+  guardsPassiveDeclarations: true,
+  forbidsReplyBindings: true,
+  releasesOverdue: true,
+  explainsRejections: true,
 };
 
 const V4_4: RabbitMqRules = {

@@ -6,6 +6,9 @@ const RELEASE_4_3 =
 const QUORUM_SOURCE =
   '[`rabbit_quorum_queue.erl`](https://github.com/rabbitmq/rabbitmq-server/blob/main/deps/rabbit/src/rabbit_quorum_queue.erl)';
 const FROM_4_3 = 'If `CONNECTORS_AMQP_SERVER_VERSION` is 4.3.0 or later,';
+const CHOSEN_4_3 = 'If `CONNECTORS_AMQP_RABBITMQ_VERSION` is 4.3 or later,';
+const sourceFile = (file: string): string =>
+  `[\`${file}\`](https://github.com/rabbitmq/rabbitmq-server/blob/v4.3.5/deps/rabbit/src/${file})`;
 
 export const AMQP_POINTS = strictPoints('RabbitMQ: AMQP 0-9-1, AMQP 1.0 and STOMP', {
   'rabbitmq-frame-max': {
@@ -88,6 +91,43 @@ export const AMQP_POINTS = strictPoints('RabbitMQ: AMQP 0-9-1, AMQP 1.0 and STOM
   'rabbitmq-address-v1': {
     rule: `${FROM_4_3} an AMQP 1.0 address must begin with \`/queues/\` or \`/exchanges/\`.`,
     otherwise: 'Addresses of version 1 work too.',
+    source: RELEASE_4_3,
+  },
+  'rabbitmq-quorum-argument': {
+    level: 'optional',
+    rule: `${CHOSEN_4_3} only a quorum queue or its consumer can have \`x-consumer-timeout\`, and only a quorum queue \`x-consumer-disconnected-timeout\` and \`x-delayed-retry-*\`. A timeout must be a whole number from 0, and a redeclaration must repeat all of these.`,
+    otherwise: 'They have no effect on other queues, and a redeclaration ignores them.',
+    source: sourceFile('rabbit_amqqueue.erl'),
+  },
+  'rabbitmq-queue-version': {
+    level: 'optional',
+    rule: `${CHOSEN_4_3} \`x-queue-version\` cannot be 1.`,
+    otherwise: 'The argument has no effect.',
+    source: sourceFile('rabbit_amqqueue.erl'),
+  },
+  'rabbitmq-topic-wildcards': {
+    level: 'optional',
+    rule: `${CHOSEN_4_3} the key of a binding to a topic exchange can have \`#\` twice.`,
+    otherwise: 'It can have any number.',
+    source: sourceFile('rabbit_exchange_type_topic.erl'),
+  },
+  'rabbitmq-passive-declaration': {
+    level: 'optional',
+    rule: `${CHOSEN_4_3} a passive declaration needs the permission to configure, write or read the queue or exchange.`,
+    otherwise: "It needs none of RabbitMQ's permissions.",
+    source: sourceFile('rabbit_channel.erl'),
+  },
+  'rabbitmq-reply-unbinding': {
+    level: 'optional',
+    rule: `${CHOSEN_4_3} \`queue.unbind\` cannot name a queue of direct reply-to.`,
+    otherwise: 'It has no effect.',
+    source: sourceFile('rabbit_channel.erl'),
+  },
+  'rabbitmq-delayed-retries': {
+    level: 'optional',
+    isExtension: true,
+    rule: 'If `CONNECTORS_AMQP_RABBITMQ_VERSION` is 4.2 or earlier, a quorum queue cannot have `x-delayed-retry-*`, which that version ignores. A policy that is set through the management API cannot have `delayed-retry-*`, which it refuses.',
+    otherwise: 'The queue has [delayed retries](protocols/amqp.md#delayed-retries).',
     source: RELEASE_4_3,
   },
 });

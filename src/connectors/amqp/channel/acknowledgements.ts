@@ -32,6 +32,8 @@ export interface AckedChannel {
   readonly closed: boolean;
   readonly counts: MessageCounts;
   readonly ledger: PublishLedger;
+  /** If set, a consumer outlives its timeout. This gets each overdue delivery, after it was taken back and before the broker requeues it. */
+  readonly onOverdue: ((consumer: Consumer, tag: number) => void) | undefined;
   /** Removes a consumer. Returns false if it was already removed. */
   dropConsumer(consumer: Consumer): boolean;
   onDeliveriesLost(reason: BrokerError): void;
@@ -231,7 +233,7 @@ export class Acknowledgements {
    * Otherwise, and for basic.get, the channel is closed.
    */
   #onLate(tag: number, timeoutMs: number): void {
-    const { host, number } = this.#channel;
+    const { host, number, onOverdue } = this.#channel;
     const late = this.#unacked.find(tag) as Unacked;
     const { consumer, queue } = late;
     if (timeoutMs === host.config.consumerTimeoutMs)
@@ -239,6 +241,14 @@ export class Acknowledgements {
         'CONNECTORS_AMQP_CONSUMER_TIMEOUT_MS',
         `a delivery was not acknowledged within ${timeoutMs} ms`,
       );
+    if (consumer !== undefined && onOverdue !== undefined) {
+      this.#markLate(tag, late);
+      onOverdue(consumer, tag);
+      this.#requeueLate(late);
+      host.flushSettlements();
+      host.flushSoon();
+      return;
+    }
     if (consumer === undefined || !host.capabilities.consumerCancelNotify) {
       const text = `delivery acknowledgement on channel ${number} timed out. Timeout value used: ${timeoutMs} ms. This timeout value can be configured, see consumers doc guide to learn more`;
       this.#takeBack(tag, late);
@@ -250,7 +260,7 @@ export class Acknowledgements {
       const { tag: consumerTag } = consumer.options;
       host.writer.method(number, 'basic.cancel', { consumerTag, nowait: true });
     }
-    // As in RabbitMQ 4.3, the consumer's other deliveries have their own time. An AMQP 1.0 link ends with its consumer, and keeps none.
+    // As in RabbitMQ 4.3, the consumer's other deliveries have their own time. An AMQP 1.0 link that ends with its consumer keeps none.
     if (countsOnlyFailures(host.config, queue) && !host.isAmqp10) this.#takeBack(tag, late);
     else for (const [held, unacked] of this.#unacked.of(consumer)) this.#takeBack(held, unacked);
     host.flushSettlements();
@@ -258,19 +268,23 @@ export class Acknowledgements {
   }
 
   #takeBack(tag: number, unacked: Unacked): void {
+    this.#requeueLate(unacked);
+    this.#markLate(tag, unacked);
+  }
+
+  #requeueLate(unacked: Unacked): void {
     this.#pass(unacked, this.#unlessUnsent(unacked, 'timed-out'), false);
+  }
+
+  /** The tag stays valid, so that a late acknowledgement is accepted and has no effect. */
+  #markLate(tag: number, unacked: Unacked): void {
     this.#settled(unacked);
-    // The tag stays valid, so that a late acknowledgement is accepted and has no effect.
     this.#unacked.replace(tag, { ...unacked, consumer: undefined, late: true });
   }
 
   /** The unacknowledged messages are gone from their queues. They stop counting against a prefetch, and their tags stay valid. */
   releaseAll(): void {
-    for (const tag of this.#unacked.upTo(0)) {
-      const unacked = this.#unacked.find(tag) as Unacked;
-      this.#settled(unacked);
-      this.#unacked.replace(tag, { ...unacked, consumer: undefined, late: true });
-    }
+    for (const tag of this.#unacked.upTo(0)) this.#markLate(tag, this.#unacked.find(tag) as Unacked);
     this.#channel.host.flushSoon();
   }
 

@@ -1,3 +1,4 @@
+import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError, isOutage } from '../../../core/errors.js';
 import type { Consumer as BrokerConsumer, Delivery, ConsumeRequest } from '../../../core/queue-types.js';
 import { refusedPermission } from '../access/permissions.js';
@@ -38,6 +39,9 @@ export class AmqpChannel implements AckedChannel {
   isConfirmIgnored = false;
   /** For a client without frames. Gets the confirm number of a publish that is returned, before its confirm. */
   onReturned: ((number: number) => void) | undefined;
+  /** For a client without frames. Gets the confirm number of a publish that a full queue has refused, before its nack. */
+  onQueueFull: ((number: number, queue: ChannelName) => void) | undefined;
+  onOverdue: AckedChannel['onOverdue'];
   /** Set by tx.select. */
   transaction: Transaction | undefined;
   /** The channel's consumer for direct reply-to. */
@@ -142,7 +146,7 @@ export class AmqpChannel implements AckedChannel {
   }
 
   #startDispatch(consumer: Consumer, credit: number): BrokerConsumer {
-    const { grant, queue, noAck, priority, exclusive, single } = consumer.options;
+    const { grant, queue, noAck, exclusive, single } = consumer.options;
     const common = {
       channel: queue.channel,
       consumer: consumer.options.tag,
@@ -167,7 +171,7 @@ export class AmqpChannel implements AckedChannel {
     return grant.consume({
       ...common,
       dispatchMode,
-      priority,
+      priority: consumer.priority,
       exclusive,
       single,
       takesOver: isQuorum && rulesOf(this.host.config).takesOverByPriority,

@@ -7,6 +7,7 @@ import { isPluginType } from '../management/definitions/definitions-import.js';
 import { HttpError } from '../management/http-error.js';
 import { isKnownComponent } from '../management/routes/parameters.js';
 import { importedPolicy } from '../management/routes/policies.js';
+import { UNVERSIONED } from '../rabbitmq-versions.js';
 import { userOf } from '../management/routes/users.js';
 import { tableFromJson } from '../mapping/json-headers.js';
 import { isPluginKey } from '../mapping/policy-definition.js';
@@ -227,9 +228,13 @@ class Conversion {
       if (isShovel) planOf(item['value']);
       if (section !== 'policies') return item;
       const given = isTable(definition) ? definition : {};
-      this.#only(given, place, (key) => (isPluginKey(key) ? 'it belongs to a plug-in' : undefined));
+      this.#only(given, place, (key) =>
+        isPluginKey(key, UNVERSIONED) ? 'it belongs to a plug-in' : undefined,
+      );
       const policy =
-        Object.keys(given).length > 0 ? importedPolicy(String(item['name']), item).policy : undefined;
+        Object.keys(given).length > 0
+          ? importedPolicy(String(item['name']), item, UNVERSIONED).policy
+          : undefined;
       if (policy === undefined) return 'it has no key that Polymq knows';
       return { vhost: '/', ...item, definition: policy.definition };
     } catch (error) {

@@ -3,6 +3,7 @@ import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { ageMs, DURATION_MS_MAX, integerOf, OVERFLOW_VALUES } from './queue-arguments.js';
 import { isArgumentOf } from './queue-type.js';
 import type { PolicyDefinition, PolicyValue, QueueType } from '../model/types.js';
+import type { RabbitMqRules } from '../rabbitmq-versions.js';
 import { DELAYED_RETRY_TYPES } from './delayed-retry.js';
 import { GROUP_MODES, isHeaderName } from './message-groups.js';
 
@@ -20,6 +21,8 @@ interface Setting {
    * The queue types that do not support this key, for keys that have no matching queue argument.
    */
   readonly notFor?: readonly QueueType[];
+  /** For a key that only some versions of RabbitMQ have. */
+  readonly existsIn?: (rules: RabbitMqRules) => boolean;
 }
 
 const isText = (value: unknown): boolean => typeof value === 'string';
@@ -51,6 +54,10 @@ const mirroring = (what: string, isValid: Setting['isValid']): Setting => ({
 /** The policy keys of RabbitMQ 3 and 4 without plug-ins, and those for message groups. `IgnoredSettings` knows which of them have no effect. */
 const SETTINGS: Readonly<Record<string, Setting>> = {
   'alternate-exchange': choice('alternate exchange name', isText),
+  'consumer-disconnected-timeout': {
+    ...bound('consumer disconnected timeout', atLeast(0)),
+    existsIn: (rules) => rules.hasDisconnectedTimeout,
+  },
   'consumer-timeout': bound('consumer timeout', atLeast(0)),
   'dead-letter-exchange': choice('dead letter exchange name', isText),
   'dead-letter-routing-key': choice('dead letter routing key', isText),
@@ -88,21 +95,28 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
 const settingOf = (key: string): Setting | undefined =>
   Object.hasOwn(SETTINGS, key) ? SETTINGS[key] : undefined;
 
+const keysOf = (rules: RabbitMqRules): string[] =>
+  Object.keys(SETTINGS).filter((key) => settingOf(key)?.existsIn?.(rules) !== false);
+
 /** Whether a key is neither known nor a misspelling of a known one. Such keys belong to plug-ins or to newer versions of RabbitMQ. */
-export function isPluginKey(key: string): boolean {
-  return settingOf(key) === undefined && closestName(key, Object.keys(SETTINGS)) === undefined;
+export function isPluginKey(key: string, rules: RabbitMqRules): boolean {
+  const known = keysOf(rules);
+  return !known.includes(key) && closestName(key, known) === undefined;
 }
 
 /** What is wrong with a definition, in RabbitMQ's words; undefined when nothing is. */
 export function definitionProblem(
   definition: Readonly<Record<string, unknown>>,
   operator: boolean,
+  rules: RabbitMqRules,
 ): string | undefined {
   const entries = Object.entries(definition);
   if (entries.length === 0) return 'no policy provided';
   const unknown = entries.filter(([key]) => {
     const setting = settingOf(key);
-    return setting === undefined || (operator && setting.operator !== true);
+    return (
+      setting === undefined || setting.existsIn?.(rules) === false || (operator && setting.operator !== true)
+    );
   });
   if (unknown.length > 0) {
     const shown = unknown.map(([key, value]) => `{${erlangTerm(key)},${erlangTerm(value)}}`);

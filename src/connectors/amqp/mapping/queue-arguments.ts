@@ -60,6 +60,11 @@ export function checkQueueArguments(table: FieldTable, context: QueueContext): v
   if (queueTypeOf(table) === 'stream') streamSettings(table, context);
 }
 
+/** Throws 406, with RabbitMQ's texts, unless the argument is missing or a whole number from 0. */
+export function checkTimeoutArgument(table: FieldTable, context: QueueContext, name: string): void {
+  new ArgumentCheck(table, context).integer(name, 0);
+}
+
 /** Translates the arguments of a queue that the core knows; 406 with RabbitMQ's texts. */
 export function queueSettings(table: FieldTable, context: QueueContext): Partial<QueueSettings> {
   const check = new ArgumentCheck(table, context);

@@ -79,6 +79,15 @@ export function isArgumentOf(type: QueueType, name: string): boolean {
   return KNOWN_ARGUMENTS[type].has(name) || !Object.values(KNOWN_ARGUMENTS).some((names) => names.has(name));
 }
 
+/** RabbitMQ's error for an argument that only queues of other types know. */
+export function foreignArgument(name: string, { vhost, queue }: QueueContext, type: QueueType): ReplyError {
+  return new ReplyError(
+    406,
+    `invalid arg '${name}' for queue '${queue}' in vhost '${vhost}' of queue type ${MODULES[type]}`,
+    { reason: 'invalid-argument' },
+  );
+}
+
 /**
  * Throws 406, with RabbitMQ's texts, for arguments and flags that the queue's type does not
  * support.
@@ -87,10 +96,7 @@ export function checkQueueType(table: FieldTable, context: QueueContext, queue: 
   const type = queueTypeOf(table);
   const subject = `for queue '${context.queue}' in vhost '${context.vhost}'`;
   for (const name of table.keys()) {
-    if (isArgumentOf(type, name)) continue;
-    throw new ReplyError(406, `invalid arg '${name}' ${subject} of queue type ${MODULES[type]}`, {
-      reason: 'invalid-argument',
-    });
+    if (!isArgumentOf(type, name)) throw foreignArgument(name, context, type);
   }
   const problem = type === 'classic' ? undefined : classicOnlyFlag(queue);
   if (problem !== undefined) throw new ReplyError(406, `invalid property '${problem}' ${subject}`);

@@ -255,7 +255,9 @@ export class Batches {
       if (outcome?.ok !== false) continue;
       const owner = owners[i];
       if (isRolledBack || outcome.error.kind !== 'not-found' || queueExists(this.#host, copy.channel)) {
-        owner?.noteRefusal(refusalCauseOf(outcome.error));
+        const cause = refusalCauseOf(outcome.error);
+        owner?.noteRefusal(cause);
+        if (cause === 'queue-full') owner?.channel.onQueueFull?.(owner.number, copy.channel);
         // Without confirms, only the close tells the client to try again, here or on another node.
         if (owner?.number === 0 && isOutage(outcome.error)) this.#host.onFailure(outcome.error);
         this.#reportRefused([copy], outcome.error);

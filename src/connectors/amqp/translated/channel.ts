@@ -40,8 +40,10 @@ interface ChannelOwner {
 }
 
 interface Unconfirmed {
-  readonly done: ((outcome: PublishOutcome) => void) | undefined;
+  /** `fullQueue` is the first queue that refused the message for its length limit. */
+  readonly done: ((outcome: PublishOutcome, fullQueue: string | undefined) => void) | undefined;
   isUnroutable: boolean;
+  fullQueue: string | undefined;
 }
 
 const ROUTE_PART_BYTES_MAX = 255;
@@ -82,6 +84,10 @@ export class TranslatedChannel {
       const unconfirmed = this.#unconfirmed[number - this.#firstUnconfirmed];
       if (unconfirmed !== undefined) unconfirmed.isUnroutable = true;
     };
+    model.onQueueFull = (number, queue) => {
+      const unconfirmed = this.#unconfirmed[number - this.#firstUnconfirmed];
+      if (unconfirmed !== undefined) unconfirmed.fullQueue ??= model.host.vhost.queueOfChannel(queue)?.name;
+    };
   }
 
   /** Runs a method, after the earlier calls. Resolves with its answer, if it has one. `basic.get` is not supported. */
@@ -119,7 +125,7 @@ export class TranslatedChannel {
     const { publisher, config } = session;
     const isConfirmed = this.model.confirms !== undefined;
     this.#requireOpen();
-    if (isConfirmed) this.#unconfirmed.push({ done, isUnroutable: false });
+    if (isConfirmed) this.#unconfirmed.push({ done, isUnroutable: false, fullQueue: undefined });
     this.model.isConfirmIgnored = done === undefined;
     try {
       if (body.length > config.maxMessageSize) throw tooLarge(body.length, config.maxMessageSize);
@@ -171,8 +177,8 @@ export class TranslatedChannel {
     const confirmed = this.#unconfirmed.splice(0, number + 1 - this.#firstUnconfirmed);
     this.#firstUnconfirmed = number + 1;
     for (const one of confirmed) {
-      if (!isStored) one.done?.('refused');
-      else one.done?.(one.isUnroutable ? 'unroutable' : 'stored');
+      if (!isStored) one.done?.('refused', one.fullQueue);
+      else one.done?.(one.isUnroutable ? 'unroutable' : 'stored', undefined);
     }
   }
 

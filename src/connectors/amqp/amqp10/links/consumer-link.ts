@@ -37,6 +37,8 @@ import {
   requireTemporary,
   TEMPORARY_QUEUE,
 } from './nodes.js';
+import { OverdueDeliveries } from './overdue-deliveries.js';
+import { rulesOf } from '../../rabbitmq-versions.js';
 import { decodeSelector, encodeSelector } from './queue-selector.js';
 import { AMQP_POINTS } from '../../strict-points.js';
 import { LINK_RIGHTS } from '../rights.js';
@@ -68,6 +70,8 @@ class ConsumerLink {
   #presenter = new Presenter('classic');
   #matches: Filters['matches'];
   #poll: Timer | undefined;
+  /** Set if a consumer timeout does not end the link. */
+  #overdue: OverdueDeliveries | undefined;
 
   constructor(connection: TranslatedConnection, link: OutgoingLink) {
     this.#connection = connection;
@@ -103,6 +107,7 @@ class ConsumerLink {
     const table = new Map<string, FieldValue>();
     if (offset !== undefined) table.set('x-stream-offset', offset);
     if (priority !== undefined) table.set('x-priority', { tag: 'l', value: BigInt(priority) });
+    if (rulesOf(this.#connection.context.config).releasesOverdue) this.#releaseOverdue(table);
     this.#queue = queue;
     if (isStream || isPrivate) this.#matches = matches;
     else if (matches !== undefined) this.#select(encodeSelector(queue.name, applied));
@@ -117,6 +122,16 @@ class ConsumerLink {
       source: { ...source, filter: applied, defaultOutcome: RELEASED, outcomes },
       offeredCapabilities: isStream ? STREAM_CAPABILITIES : [],
     });
+  }
+
+  /** Adds the link's own timeout to the consumer's arguments in `table`. */
+  #releaseOverdue(table: Map<string, FieldValue>): void {
+    const own = as.integer(this.#link.request.properties.get('rabbitmq:consumer-timeout'));
+    if (own !== undefined) table.set('x-consumer-timeout', { tag: 'l', value: BigInt(own) });
+    if (this.#isSettled) return;
+    const overdue = new OverdueDeliveries(this.#channel);
+    this.#overdue = overdue;
+    this.#channel.model.onOverdue = (consumer, tag) => this.#guard(() => overdue.release(consumer, tag));
   }
 
   /** The messages that do not match stay in the queue for other consumers. */
@@ -195,8 +210,9 @@ class ConsumerLink {
       return;
     }
     this.#checkSize(pieces);
-    sender.send(pieces, { context: tag });
+    const delivery = sender.send(pieces, { context: tag });
     if (this.#isSettled) this.#channel.settle(tag, 'ack');
+    else if (delivery !== undefined) this.#overdue?.add(delivery);
   }
 
   #dropReply({ properties }: ChannelDelivery['content']): void {
@@ -254,6 +270,7 @@ class ConsumerLink {
     const [queue, consumer] = [this.#queue as Queue, this.#consumer as Consumer];
     if (!consumer.active || this.#sender?.credit === 0 || consumer.unacked >= consumer.options.prefetch)
       return false;
+    if (this.#channel.model.credit.hasOverdue) return false;
     if (this.#channel.model.selector !== undefined)
       return consumer.isLoading || this.#sender?.isBlocked === true;
     if (queue.type !== 'stream')
@@ -267,6 +284,14 @@ class ConsumerLink {
 
   #onDisposition(delivery: OutgoingDelivery<number>, state: DeliveryState | undefined = RELEASED): void {
     if (this.#connection.session.isLeaving || (state.kind === 'received' && !delivery.isSettled)) return;
+    if (this.#overdue?.forget(delivery.context) === true) {
+      this.#channel.handOver(delivery.context);
+      delivery.settle(RELEASED);
+    } else this.#settle(delivery, state);
+    if (this.#consumer !== undefined) this.#overdue?.updatePause(this.#consumer);
+  }
+
+  #settle(delivery: OutgoingDelivery<number>, state: DeliveryState): void {
     const isAnnotated = state.kind === 'modified' && (state.annotations?.size ?? 0) > 0;
     // As in RabbitMQ, other types of queue ignore the annotations.
     if (isAnnotated && this.#queue?.type === 'quorum') this.#settleAnnotated(delivery.context, state);

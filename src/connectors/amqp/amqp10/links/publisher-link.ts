@@ -3,6 +3,8 @@ import { ACCEPTED, RELEASED, type Outcome } from '../../../../transport/amqp10/d
 import type { IncomingDelivery, IncomingLink } from '../../../../transport/amqp10/dialect.js';
 import { readBeginning } from '../../../../transport/amqp10/message/beginning.js';
 import { AmqpError, CONDITIONS, type ErrorInfo } from '../../../../transport/amqp10/types/errors.js';
+import { of } from '../../../../transport/amqp10/types/value.js';
+import { rulesOf } from '../../rabbitmq-versions.js';
 import { isReplyName } from '../../topology/direct-replies.js';
 import type { ChannelHost } from '../../channel/host.js';
 import { reportRefusedPublish } from '../../tracing/refused-publishes.js';
@@ -38,6 +40,15 @@ const OUTCOMES: Readonly<Record<PublishOutcome, Outcome>> = {
   unroutable: RELEASED,
   refused: { kind: 'rejected' },
 };
+
+function rejectedAsFull(queue: string): Outcome {
+  const description = `queue '${queue}' exceeded maximum length`;
+  const info = new Map([
+    ['queue', of.string(queue)],
+    ['reason', of.symbol('maxlen')],
+  ]);
+  return { kind: 'rejected', error: { condition: CONDITIONS.resourceLimitExceeded, description, info } };
+}
 
 /** Serves a link on which the client sends. Without a target address, each message names its own in `to`. */
 export async function attachPublisher(connection: TranslatedConnection, link: IncomingLink): Promise<void> {
@@ -132,9 +143,11 @@ class PublisherLink {
       if (converted.ignored !== undefined)
         this.#channel.model.host.topology.ignored.check('message annotation', [converted.ignored], {});
       const message = { publish: this.#targetOf(converted), properties: converted.properties, body };
-      this.#channel.publish(delivery.recorded, message, (outcome) => {
+      this.#channel.publish(delivery.recorded, message, (outcome, fullQueue) => {
         if (outcome === 'unroutable' && this.#isReplicated) this.#endIfQueueIsGone();
-        delivery.settle(OUTCOMES[outcome]);
+        const isExplained =
+          fullQueue !== undefined && rulesOf(this.#connection.context.config).explainsRejections;
+        delivery.settle(isExplained ? rejectedAsFull(fullQueue) : OUTCOMES[outcome]);
         if (outcome === 'unroutable') this.#endIfQueueIsGone();
       });
     } catch (caught) {

@@ -35,6 +35,7 @@ export class ChannelCredit implements ConsumerChannel {
   /** The queues to which messages may be on their way back. Their consumers wait, because a later message would overtake those. */
   readonly #recalls = new Map<Queue, Promise<unknown>>();
   #hasHeadStart = false;
+  #hasOverdue = false;
 
   constructor(channel: CreditedChannel) {
     this.#channel = channel;
@@ -61,7 +62,26 @@ export class ChannelCredit implements ConsumerChannel {
     else this.pauseAll();
   }
 
+  get hasOverdue(): boolean {
+    return this.#hasOverdue;
+  }
+
+  /**
+   * Pauses the consumer of an AMQP 1.0 link while it has overdue deliveries to settle. A single active consumer that holds no other
+   * message registers again with the lowest priority. It must stay registered, or its queue would count as unused and could expire.
+   */
+  setOverdue(consumer: Consumer, hasOverdue: boolean): void {
+    if (!hasOverdue && !this.#hasOverdue) return;
+    this.#hasOverdue = hasOverdue;
+    if (hasOverdue) this.pause(consumer);
+    const isYielding = hasOverdue && consumer.options.single && consumer.unacked === 0;
+    if (isYielding !== consumer.isYielding) consumer.stop();
+    consumer.isYielding = isYielding;
+    this.#resume(consumer);
+  }
+
   pauseReason(): string | undefined {
+    if (this.#hasOverdue) return 'its link has not settled the deliveries that timed out';
     if (this.linkCredit?.() === 0) return 'its link has no credit';
     if (!this.flowing) return 'its channel was stopped with channel.flow';
     if (this.#sharedRoom > 0) return undefined;
@@ -70,7 +90,7 @@ export class ChannelCredit implements ConsumerChannel {
 
   /** Whether the client may be sent a message from this queue now. */
   admits(queue: Queue): boolean {
-    if (this.#channel.host.hasEndedDeliveries === true) return false;
+    if (this.#channel.host.hasEndedDeliveries === true || this.#hasOverdue) return false;
     return this.flowing && this.#sharedRoom > 0 && !this.#isRecalling(queue);
   }
 

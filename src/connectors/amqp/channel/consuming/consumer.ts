@@ -70,6 +70,8 @@ export class Consumer {
   stopListening: (() => void) | undefined;
   /** Set until a remote leader has accepted it. It has no credit meanwhile, and a refusal is noted here. */
   trial: { refusal?: BrokerError; reattachment?: Promise<void> } | undefined;
+  /** Set while any other consumer may replace it as the single active one. */
+  isYielding = false;
   readonly #start: StartDispatch;
   #brokerConsumer: BrokerConsumer | undefined;
   #credit = 0;
@@ -115,6 +117,10 @@ export class Consumer {
     if (more === 0 && bytes === 0) return;
     this.#credit += more;
     this.#brokerConsumer.grant(more, bytes);
+  }
+
+  get priority(): number {
+    return this.isYielding ? Number.MIN_SAFE_INTEGER : this.options.priority;
   }
 
   /** The number of messages that the broker may still dispatch. */

@@ -13,6 +13,7 @@ import { REPLY_QUEUE } from '../../topology/direct-replies.js';
 import type { ChannelHost } from '../host.js';
 import { ackTimeoutOf } from '../consuming/ack-timeout.js';
 import { noQueue, queueName, usableQueue } from '../checks.js';
+import { checkConsumerForVersion } from '../version-checks.js';
 import { isRemote, searchSequenceAt } from '../remote-queue.js';
 import { consumeReplies } from '../consuming/reply-consumer.js';
 import { streamSequence } from '../consuming/stream-offset.js';
@@ -57,6 +58,7 @@ function optionsOf(channel: AmqpChannel, tag: string, args: Args): Asked {
   if (single && exclusive) throw inExclusiveUse(queue, host.vhost.name);
   const priority = priorityOf(args.arguments, queue, host.vhost.name);
   checkType(channel, queue, args);
+  checkConsumerForVersion(host, queue, args.arguments);
   host.topology.ignored.check('consumer argument', args.arguments.keys(), {
     vhost: host.vhost.name,
     queue: name,

@@ -2,6 +2,7 @@ import type { Binding } from '../../model/types.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import type { AmqpChannel } from '../amqp-channel.js';
 import { checkBinding, existingExchange, refuseDefaultExchange, noteChange } from '../checks.js';
+import { checkBindingForVersion } from '../version-checks.js';
 
 /** exchange.bind: messages of the source also go through the destination. Idempotent. */
 export async function exchangeBind(channel: AmqpChannel, args: MethodArgs<'exchange.bind'>): Promise<void> {
@@ -12,6 +13,7 @@ export async function exchangeBind(channel: AmqpChannel, args: MethodArgs<'excha
     const source = existingExchange(channel, args.source);
     const destination = existingExchange(channel, args.destination);
     checkBinding(source, args);
+    checkBindingForVersion(host, source, args.routingKey);
     return {
       source: source.name,
       destination: { kind: 'exchange', name: destination.name },

@@ -8,6 +8,7 @@ import type { MethodArgs } from '../../wire/methods.js';
 import { ReplyError } from '../../wire/reply.js';
 import type { AmqpChannel } from '../amqp-channel.js';
 import { cleanName, existingExchange, refuseDefaultExchange, noteChange } from '../checks.js';
+import { checkPassiveForVersion } from '../version-checks.js';
 
 /**
  * exchange.declare creates an exchange, or checks that the existing one is equivalent. With
@@ -21,6 +22,7 @@ export async function exchangeDeclare(
   const name = cleanName(args.exchange);
   refuseDefaultExchange(name);
   if (args.passive) {
+    checkPassiveForVersion(host, 'exchange', name);
     existingExchange(channel, name);
   } else {
     const types = exchangeTypesOf(rulesOf(host.config));

@@ -1,5 +1,7 @@
 import { isDurable } from '../../topology/channel-settings.js';
 import type { Binding } from '../../model/types.js';
+import { rulesOf } from '../../rabbitmq-versions.js';
+import { isReplyName } from '../../topology/direct-replies.js';
 import type { MethodArgs } from '../../wire/methods.js';
 import type { AmqpChannel } from '../amqp-channel.js';
 import {
@@ -11,17 +13,20 @@ import {
   usableQueue,
   noteChange,
 } from '../checks.js';
+import { checkBindingForVersion, replyBindingRefused } from '../version-checks.js';
 
 /** queue.bind: messages of an exchange with this key (or these headers) reach the queue. Idempotent. */
 export async function queueBind(channel: AmqpChannel, args: MethodArgs<'queue.bind'>): Promise<void> {
   const { host } = channel;
   refuseDefaultExchange(args.exchange);
   const name = queueName(channel, args.queue);
+  if (isReplyName(name) && rulesOf(host.config).forbidsReplyBindings) throw replyBindingRefused();
   const define = (): Binding => {
     // As in RabbitMQ, a missing exchange is reported before a missing queue.
     const exchange = existingExchange(channel, args.exchange);
     const queue = usableQueue(channel, name);
     checkBinding(exchange, args);
+    checkBindingForVersion(host, exchange, args.routingKey);
     return {
       source: exchange.name,
       destination: { kind: 'queue', name: queue.name },

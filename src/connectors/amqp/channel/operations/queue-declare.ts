@@ -17,6 +17,11 @@ import { isInternalSubscriptionName } from '../../../../core/channel-name.js';
 import { AMQP_POINTS } from '../../strict-points.js';
 import type { ChannelHost } from '../host.js';
 import { AMQP_RIGHTS } from '../rights.js';
+import {
+  checkNewQueueForVersion,
+  checkPassiveForVersion,
+  checkRedeclarationForVersion,
+} from '../version-checks.js';
 import { ownerForNew } from '../private-queues.js';
 
 type Args = MethodArgs<'queue.declare'>;
@@ -45,6 +50,7 @@ export async function queueDeclare(channel: AmqpChannel, args: Args): Promise<vo
 
 function declarePassive(channel: AmqpChannel, args: Args): Queue {
   const name = queueName(channel, cleanName(args.queue));
+  checkPassiveForVersion(channel.host, 'queue', name);
   return usableQueue(channel, name);
 }
 
@@ -111,6 +117,7 @@ function definitionOf({ host }: AmqpChannel, name: string, args: Args): QueueDef
   if (args.queue === '') checkServerNamed(args.arguments);
   checkQueueType(args.arguments, context, args);
   checkDeprecated(host, channel, args);
+  checkNewQueueForVersion(host, { name, channel, arguments: args.arguments });
   if (args.arguments.has('x-group-mode'))
     host.strict?.hit(
       AMQP_POINTS['rabbitmq-message-groups'],
@@ -175,6 +182,7 @@ function checkEquivalent(channel: AmqpChannel, queue: Queue, args: Args): void {
   if (queue.exclusiveTo === undefined) same.same('durable', args.durable, queue.durable);
   same.same('auto_delete', args.autoDelete, queue.autoDelete);
   same.sameArguments(COMPARED_QUEUE_ARGUMENTS, withType(args.arguments), withType(queue.arguments));
+  checkRedeclarationForVersion(channel.host, queue, args.arguments);
 }
 
 /** A queue without `x-queue-type` is a classic queue. */

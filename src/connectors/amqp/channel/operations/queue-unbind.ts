@@ -1,6 +1,7 @@
 import type { MethodArgs } from '../../wire/methods.js';
 import type { AmqpChannel } from '../amqp-channel.js';
 import { bindingKeyOf, queueName, refuseDefaultExchange, usableQueue, noteChange } from '../checks.js';
+import { checkUnbindingForVersion } from '../version-checks.js';
 
 /**
  * queue.unbind removes exactly that binding. A missing binding, queue or exchange is not an error.
@@ -9,6 +10,7 @@ export async function queueUnbind(channel: AmqpChannel, args: MethodArgs<'queue.
   const { host } = channel;
   refuseDefaultExchange(args.exchange);
   const name = queueName(channel, args.queue);
+  checkUnbindingForVersion(host, name);
   if (host.vhost.queues.has(name)) usableQueue(channel, name);
   await host.topology.unbind(host.vhost, {
     source: args.exchange,

@@ -192,7 +192,7 @@ class Import {
 
   async #policy(item: Table): Promise<void> {
     const name = readText(item, 'name');
-    const { policy, foreign } = importedPolicy(name, item);
+    const { policy, foreign } = importedPolicy(name, item, rulesOf(this.#api.context.config));
     const hasOthers = Object.keys(policy?.definition ?? {}).some((key) => !foreign.includes(key));
     if (foreign.length > 0)
       this.#skip(

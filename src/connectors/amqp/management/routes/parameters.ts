@@ -12,6 +12,7 @@ import { badRequest, notFound } from '../http-error.js';
 import { object, read } from '../json-input.js';
 import { limitValues } from './limits.js';
 import { listed } from '../views/lists.js';
+import { rulesOf } from '../../rabbitmq-versions.js';
 import { policiesOf, policyOf } from './policies.js';
 import { type ApiAnswer, type ApiCall, type Route, adminRoute } from './route.js';
 import { NO_FEDERATION, shovelParameter } from './shovels.js';
@@ -142,7 +143,7 @@ export async function putParameter(
     await api.context.limits.put('vhost', vhost.name, limitValues('vhost', value));
     return;
   }
-  const policy = policyOf(name, value, 'operator');
+  const policy = policyOf(name, value, 'operator', rulesOf(api.context.config));
   await api.context.topology.policies.put(vhost, 'operator', policy);
 }
 

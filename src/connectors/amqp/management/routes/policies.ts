@@ -9,6 +9,8 @@ import { belongsToAnother } from '../../channel/private-queues.js';
 import { AMQP_LIMITS } from '../../config.js';
 import { definitionProblem, erlangTerm, isPluginKey } from '../../mapping/policy-definition.js';
 import { type Policy, type PolicySide, APPLY_TO, PolicySet } from '../../topology/policy-set.js';
+import { DELAYED_RETRY_KEYS } from '../../mapping/delayed-retry.js';
+import { rulesOf, type RabbitMqRules } from '../../rabbitmq-versions.js';
 import type { PolicyDefinition } from '../../model/types.js';
 import type { Vhost } from '../../topology/vhost.js';
 import type { Api } from '../api.js';
@@ -45,11 +47,12 @@ function routesOf(api: Api, path: string, side: PolicySide): readonly Route[] {
       const [vhostName, name = ''] = call.parameters;
       const vhost = api.vhost(vhostName, call.identity);
       const before = vhost.policies.get(side, name);
-      const policy = policyOf(name, call.body, side);
+      const policy = policyOf(name, call.body, side, rulesOf(api.context.config));
       await checkTeamChange(api, call, vhost, [before, policy]);
       CHANGE_POLICY.each.redirection(api.context.access, call.identity, vhost, policy);
       checkMirroring(api, policy);
       checkGroups(api, policy);
+      checkDelayedRetries(api, policy);
       await api.context.topology.policies.put(vhost, side, policy);
       return { status: before === undefined ? 201 : 204 };
     }),
@@ -90,6 +93,13 @@ function checkGroups(api: Api, { name, definition }: Policy): void {
   if (!('group-mode' in definition)) return;
   const problem = `Policy '${name}' has group-mode, which RabbitMQ would refuse.`;
   api.context.strict.hit(AMQP_POINTS['rabbitmq-message-groups'], name, problem, refused);
+}
+
+function checkDelayedRetries({ context }: Api, { name, definition }: Policy): void {
+  if (rulesOf(context.config).hasDelayedRetries || !DELAYED_RETRY_KEYS.some((key) => key in definition))
+    return;
+  const problem = `Policy '${name}' has keys for delayed retries, which RabbitMQ refuses before version 4.3.`;
+  context.strict.hit(AMQP_POINTS['rabbitmq-delayed-retries'], name, problem, refused);
 }
 
 function checkMirroring(api: Api, { name, definition }: Policy): void {
@@ -175,9 +185,9 @@ const POLICY = v.object({
 });
 
 /** The policy in a request or a definitions file. Throws a 400 error with RabbitMQ's text. */
-export function policyOf(name: string, values: Table, side: PolicySide): Policy {
+export function policyOf(name: string, values: Table, side: PolicySide, rules: RabbitMqRules): Policy {
   const policy = uncheckedPolicy(name, values);
-  const problem = definitionProblem(policy.definition, side === 'operator');
+  const problem = definitionProblem(policy.definition, side === 'operator', rules);
   if (problem !== undefined) throw refused(problem);
   return policy;
 }
@@ -204,13 +214,17 @@ function uncheckedPolicy(name: string, values: Table): Policy {
 export function importedPolicy(
   name: string,
   values: Table,
+  rules: RabbitMqRules,
 ): { readonly policy: Policy | undefined; readonly foreign: readonly string[] } {
   const entries = Object.entries(isObject(values['definition']) ? values['definition'] : {});
-  const foreign = entries.map(([key]) => key).filter(isPluginKey);
+  const foreign = entries.map(([key]) => key).filter((key) => isPluginKey(key, rules));
   const rest = entries.filter(([key]) => !foreign.includes(key));
-  if (foreign.length === 0) return { policy: policyOf(name, values, 'user'), foreign };
+  if (foreign.length === 0) return { policy: policyOf(name, values, 'user', rules), foreign };
   if (rest.length > 0)
-    return { policy: policyOf(name, { ...values, definition: Object.fromEntries(rest) }, 'user'), foreign };
+    return {
+      policy: policyOf(name, { ...values, definition: Object.fromEntries(rest) }, 'user', rules),
+      foreign,
+    };
   const definition = Object.fromEntries(
     entries.map(([key, one]) => [
       key,
