@@ -10,7 +10,7 @@ for path in etc/kafka/docker/run etc/confluent/docker/run etc/confluent/docker/l
   opt/bitnami/scripts/kafka/run.sh usr/bin/start-kafka.sh; do
   link run "$path"
 done
-for name in kafka-topics kafka-broker-api-versions kafka-cluster; do
+for name in kafka-topics kafka-acls kafka-configs kafka-broker-api-versions kafka-cluster; do
   link tool.js "usr/bin/$name"
   for folder in usr/bin opt/kafka/bin opt/bitnami/kafka/bin; do link tool.js "$folder/$name.sh"; done
 done

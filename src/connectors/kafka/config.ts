@@ -9,6 +9,7 @@ import {
   wholeSetting,
 } from '../../input/schemas/settings.js';
 import { filledText, oneOf, structure, tableOf, textLike, whole } from '../../input/schemas/shapes.js';
+import { accessSettings } from './access/config.js';
 import { registrySettings } from './schema-registry/config.js';
 import { externalSchemaRegistry } from './schema-registry/records/config.js';
 import { PARTITIONS_MAX } from './topics/names.js';
@@ -43,6 +44,7 @@ const listenerDefinition = structure({
   advertisedHost: v.optional(host),
   advertisedPort: v.optional(whole(0, 65_535)),
   optional: v.optional(v.boolean()),
+  knownUsersOnly: v.optional(v.boolean()),
 });
 export type ListenerDefinition = v.InferOutput<typeof listenerDefinition>;
 
@@ -75,7 +77,7 @@ const kafka = v.object({
   ),
   listeners: declarationsSetting(
     listenerDefinition,
-    'Ports to open in place of the two default ones, each with its own security protocol and advertised address. One without a `protocol` asks for a login when the default ports would, and has TLS with `tls: true`. An `optional` one stays closed if its port is taken. If `port` or `tlsPort` is set, it moves the first listener without or with TLS.',
+    'Ports to open in place of the two default ones, each with its own security protocol and advertised address. One without a `protocol` asks for a login when the default ports would, and has TLS with `tls: true`. An `optional` one stays closed if its port is taken. One with SASL and `knownUsersOnly` admits nobody while there are no users. If `port` or `tlsPort` is set, it moves the first listener without or with TLS.',
   ),
   nodeId: wholeSetting([0, 2 ** 31 - 1], 1, 'The broker id that a single node reports.'),
   // The default is the Base64 of `polymq-kafka-id!`, because Kafka's tools expect 16 bytes.
@@ -193,6 +195,7 @@ const kafka = v.object({
     structure({ name: filledText, configs: tableOf(configValue) }),
     'Settings to give to share groups and consumer groups at every start.',
   ),
+  ...accessSettings,
   ...registrySettings,
 });
 

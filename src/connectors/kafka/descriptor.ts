@@ -145,8 +145,8 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
   ],
   runsOn: 'every-node',
   code: {
-    hasDeclarations: ({ connectors }) =>
-      connectors.kafka.topics.length + connectors.kafka.groups.length + connectors.kafka.subjects.length > 0,
+    hasDeclarations: ({ connectors: { kafka } }) =>
+      [kafka.topics, kafka.groups, kafka.subjects, kafka.acls, kafka.quotas].some((list) => list.length > 0),
     connections: ({ connectors }, listener) => ({
       ...(listener === REGISTRY_LISTENER ? HTTP_CONNECTIONS : {}),
       max: connectors.kafka.maxConnections,
@@ -157,5 +157,8 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
   },
   loadServices: () => [import('./partitioned/calls.js'), import('./share/services.js')],
   loadStored: async () => (await import('./stored.js')).loadStored(),
-  importer: { loadTerraform: async () => (await import('./topics/terraform.js')).terraform },
+  importer: {
+    keyFields: { 'connectors.kafka.quotas': ['user', 'clientId'] },
+    loadTerraform: async () => (await import('./topics/terraform.js')).terraform,
+  },
 };

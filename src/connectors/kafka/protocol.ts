@@ -3,6 +3,7 @@ import type { ChannelHooks, CoreHooks } from '../kit/core-hooks.js';
 import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
 import { declarationsIn, resourceSteps, type Declaration } from '../kit/resources/declarations.js';
 import { Authorizer } from './access/authorizer.js';
+import { accessDeclarations } from './access/declared.js';
 import { Compactor } from './compaction/compactor.js';
 import type { KafkaConfig } from './config.js';
 import { LeaderWaits } from './network/leader-waits.js';
@@ -150,6 +151,7 @@ function createServer(
       partitioned?.start(traces.observe.bind(traces));
     },
     declarations: async () => [
+      ...accessDeclarations(shared, context.log),
       ...resourceSteps(resources, declaredTopics(config, context)),
       ...shared.groupSettings.declarations(),
       ...(await shared.schemaRegistry.declarations()),

@@ -43,7 +43,10 @@ export const EXEMPT_SETTINGS: Readonly<Record<string, readonly string[]>> = {
     ...of('AWS', 'CREDENTIALS'),
     ...of('AMQP', 'USERS INITIAL_USER INITIAL_PASSWORD GUEST_LOOPBACK_ONLY'),
     ...of('STOMP', 'DEFAULT_USER DEFAULT_PASSWORD'),
-    ...of('KAFKA', 'USERS AUTHORIZER SUPER_USERS ALLOW_EVERYONE_IF_NO_ACL_FOUND CONNECTIONS_MAX_REAUTH_MS'),
+    ...of(
+      'KAFKA',
+      'USERS ACLS QUOTAS AUTHORIZER SUPER_USERS ALLOW_EVERYONE_IF_NO_ACL_FOUND CONNECTIONS_MAX_REAUTH_MS',
+    ),
     ...of('SERVICE_BUS', 'KEYS'),
   ],
   'It only limits the number of connections, channels or resources': [

@@ -93,6 +93,62 @@ resource "rabbitmq_queue" "q" {
     expect(error).toContain('kafka_topic.t.config.bad: skipped');
   });
 
+  const kafkaAcl = (label: string, permission: string, name: string) => `resource "kafka_acl" "${label}" {
+  resource_name = ${name}
+  resource_type = "Topic"
+  acl_principal = "User:CN=shop,O=Example"
+  acl_host = "*"
+  acl_operation = "Read"
+  acl_permission_type = "${permission}"
+}
+`;
+
+  it("imports Kafka's ACLs and quotas, and does not turn on the authorizer", async () => {
+    const { connectors, error } = await imported({
+      'main.tf': `${kafkaAcl('a', 'Allow', '"orders"')}${kafkaAcl('unknown', 'Allow', 'data.other.x.name')}
+resource "confluent_kafka_acl" "b" {
+  resource_type = "TRANSACTIONAL_ID"
+  resource_name = "tx-"
+  pattern_type = "PREFIXED"
+  principal = "User:sa-1"
+  host = "*"
+  operation = "DESCRIBE_CONFIGS"
+  permission = "DENY"
+}
+resource "kafka_quota" "q" {
+  entity_type = "client-id"
+  config = { producer_byte_rate = "1000", request_percentage = "5" }
+}`,
+    });
+    const common = { host: '*', optional: true };
+    expect(connectors.kafka).toEqual({
+      enable: true,
+      acls: [
+        {
+          ...common,
+          principal: 'User:sa-1',
+          resourceType: 'transaction',
+          resourceName: 'tx-',
+          patternType: 'prefixed',
+          deny: ['DescribeConfigs'],
+        },
+        { ...common, principal: 'User:shop', resourceType: 'topic', resourceName: 'orders', allow: ['Read'] },
+      ],
+      quotas: [{ clientId: '<default>', producerByteRate: 1000, optional: true }],
+    });
+    expect(error).toContain('kafka_acl.unknown: skipped');
+    expect(error).toContain('config.request_percentage: skipped');
+    expect(error).toContain('are imported for User:shop');
+  });
+
+  it('imports no allowing ACL of Kafka if a denying one is skipped', async () => {
+    const { connectors, error } = await imported({
+      'main.tf': kafkaAcl('a', 'Allow', '"*"') + kafkaAcl('b', 'Deny', 'data.other.x.name'),
+    });
+    expect(connectors.kafka.acls).toBeUndefined();
+    expect(error).toContain('No allowing Kafka ACL is imported');
+  });
+
   it('follows the references of a plan', async () => {
     const resource = (type: string, values: object) => ({ address: `${type}.a`, type, name: 'a', values });
     const subscription = resource('aws_sns_topic_subscription', { protocol: 'sqs' });

@@ -1,7 +1,9 @@
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { runTool } from '../../../src/connectors/kafka/tools/run-tool.js';
-import { startDev } from '../../support/broker/dev.js';
+import { folderWith, startDev } from '../../support/broker/dev.js';
 import { freePort } from '../../support/harness/free-port.js';
+import { connected, kafkaOf } from './kafka-server.js';
 
 /** The exit code, a colon and the output. */
 async function run(command: string): Promise<string> {
@@ -13,6 +15,11 @@ async function run(command: string): Promise<string> {
 
 async function serverOption(variables = {}): Promise<string> {
   return `--bootstrap-server=127.0.0.1:${(await startDev(variables)).running.address('kafka').port}`;
+}
+
+function loginOption(mechanism: string, name: string, password: string, protocol = 'SASL_PLAINTEXT'): string {
+  const text = `# A comment\nsecurity.protocol=${protocol}\nsasl.mechanism = ${mechanism}\nsasl.jaas.config=a.LoginModule required \\\n  username="${name}" \\\n  password="${password}";\n`;
+  return `--command-config ${join(folderWith({ properties: text }), 'properties')}`;
 }
 
 describe("the dev image's stand-ins for Kafka's commands", () => {
@@ -50,6 +57,95 @@ describe("the dev image's stand-ins for Kafka's commands", () => {
     expect(await run(`cub kafka-ready -b 127.0.0.1:${await freePort()} 1 0`)).toMatch(/^1:cub: /);
     const server = await serverOption({ CONNECTORS_KAFKA_USERS: 'ann=secret' });
     expect(await run(`kafka-topics --list ${server}`)).toMatch(/^1:.*needs a listener without SASL or TLS/);
+  });
+
+  it('run an init script that adds a user, its ACLs and a quota', async () => {
+    const { running } = await startDev({
+      CONNECTORS_KAFKA_AUTHORIZER: 'true',
+      CONNECTORS_KAFKA_USERS: 'admin=secret',
+      CONNECTORS_KAFKA_TOPICS: '["orders", "order-secrets", "other"]',
+    });
+    const server = `--bootstrap-server=127.0.0.1:${running.address('kafka').port}`;
+    const admin = `${server} ${loginOption('PLAIN', 'admin', 'secret')}`;
+    const acls = (args: string): Promise<string> => run(`kafka-acls.sh ${admin} ${args}`);
+    const configs = (args: string): Promise<string> => run(`kafka-configs ${admin} ${args}`);
+    expect(
+      await configs(
+        '--alter --entity-type users --entity-name shop --add-config SCRAM-SHA-256=[iterations=8192,password=a=b],SCRAM-SHA-512=[password=a=b],producer_byte_rate=100000',
+      ),
+    ).toBe('0:Completed updating config for user shop.\n');
+    await configs(
+      '--alter --entity-type clients --entity-default --entity-type users --entity-name shop --add-config consumer_byte_rate=5000',
+    );
+    expect(await configs('--describe --user shop')).toBe(
+      "0:Quota configs for user-principal 'shop' are producer_byte_rate=100000\n" +
+        "SCRAM credential configs for user-principal 'shop' are SCRAM-SHA-256=iterations=8192, SCRAM-SHA-512=iterations=4096\n",
+    );
+    expect(await configs('--describe --user shop --client-defaults')).toBe(
+      "0:Quota configs for user-principal 'shop', the default client-id are consumer_byte_rate=5000\n",
+    );
+    expect(
+      await acls(
+        '--add --allow-principal User:shop --producer --consumer --topic order --group shop --resource-pattern-type PREFIXED',
+      ),
+    ).toMatch(/^0:Adding ACLs/);
+    await acls('--add --deny-principal User:shop --topic order-secrets');
+    expect(await acls('--list --topic order-secrets')).toBe(
+      '0:Current ACLs for resource `ResourcePattern(resourceType=TOPIC, name=order-secrets, patternType=LITERAL)`:\n' +
+        '\t(principal=User:shop, host=*, operation=ALL, permissionType=DENY)\n\n',
+    );
+    expect((await acls('--list')).match(/operation=\w+/g)).toHaveLength(6);
+
+    const sasl = { mechanism: 'scram-sha-512', username: 'shop', password: 'a=b' } as const;
+    await (
+      await connected(kafkaOf(running, { sasl }).producer())
+    ).send({ topic: 'orders', messages: [{ value: 'a' }] });
+    const shop = `${server} ${loginOption('SCRAM-SHA-256', 'shop', 'a=b')}`;
+    expect(await run(`kafka-topics --list ${shop}`)).toBe('0:orders\n');
+    expect(await run(`kafka-acls --add --allow-principal User:shop --cluster ${shop}`)).toMatch(
+      /^1:.*CLUSTER_AUTHORIZATION_FAILED/,
+    );
+    expect(await acls('--remove --force --deny-principal User:shop --topic order-secrets')).toMatch(/^0:/);
+    expect(await run(`kafka-topics --list ${shop}`)).toBe('0:order-secrets\norders\n');
+    await configs('--alter --user shop --delete-config SCRAM-SHA-256,producer_byte_rate');
+    expect(await run(`kafka-topics --list ${shop}`)).toMatch(/^1:.*SASL_AUTHENTICATION_FAILED/);
+    expect(await configs('--describe --user shop')).toMatch(
+      /^0:SCRAM .* are SCRAM-SHA-512=iterations=4096\n$/,
+    );
+  });
+
+  it('change the settings of topics and groups, and report what the broker refuses', async () => {
+    const server = await serverOption({ CONNECTORS_KAFKA_TOPICS: '["orders"]' });
+    const configs = (args: string): Promise<string> => run(`kafka-configs ${server} ${args}`);
+    await configs('--alter --topic orders --add-config cleanup.policy=[compact,delete],retention.ms=5');
+    await configs('--alter --entity-type topics --entity-name orders --delete-config retention.ms');
+    expect(await configs('--describe --topic orders')).toBe(
+      '0:Dynamic configs for topic orders are:\n  cleanup.policy=compact,delete\n',
+    );
+    await configs('--alter --group workers --add-config share.auto.offset.reset=earliest');
+    expect(await configs('--describe --group workers')).toMatch(/:\n {2}share.auto.offset.reset=earliest\n$/);
+    expect(await configs('--alter --user shop --add-config producer_byte_rate=1')).toMatch(
+      /^1:.*no administrator/,
+    );
+    expect(await run(`kafka-acls ${server} --add --allow-principal User:a --topic a`)).toMatch(
+      /^1:.*SECURITY_DISABLED/,
+    );
+    expect(await run(`kafka-acls ${server} --list ${loginOption('PLAIN', 'a', 'b', 'SASL_SSL')}`)).toMatch(
+      /^1:.*speaks only/,
+    );
+  });
+
+  it.each([
+    ['kafka-acls --authorizer-properties zookeeper.connect=zk:2181 --list', 'has no ZooKeeper'],
+    ['kafka-acls --add --topic a', 'needs a resource, and --allow-principal'],
+    ['kafka-acls --add --topic a --allow-principal User:a --operation Eat', "none of Kafka's operations"],
+    ['kafka-acls --add --topic a --allow-principal User:a --consumer', 'needs --topic and --group'],
+    ['kafka-acls --remove --topic a --allow-principal User:a', 'needs --force'],
+    ['kafka-configs --alter --entity-type brokers --entity-name 1 --add-config a=b', 'supports a topic'],
+    ['kafka-configs --alter --entity-type users --add-config a=b', 'needs --entity-name'],
+    ['kafka-configs --alter --user a --add-config a', 'must have the form'],
+  ])('refuse `%s`', async (command, text) => {
+    expect(await run(command)).toMatch(new RegExp(`^1:.*${text}`));
   });
 
   it.each([

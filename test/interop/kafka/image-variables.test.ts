@@ -29,6 +29,8 @@ const APACHE = {
   KAFKA_LOG_CLEANUP_POLICY: 'delete',
 };
 
+const SCRAM_MODULE = 'org.apache.kafka.common.security.scram.ScramLoginModule required';
+
 async function read(variables: Variables) {
   const environment = { ...IMAGE, ...variables };
   const { config, warnings } = await readConfig({ flags: new Map(), environment, all: true });
@@ -143,6 +145,7 @@ describe("the variables of Kafka's images", () => {
       'no listener has that name',
     ],
     [{ KAFKA_LISTENERS: 'SASL_PLAINTEXT://:1' }, 'passwords are not checked'],
+    [{ KAFKA_LISTENERS: 'SASL_PLAINTEXT://:1', KAFKA_SASL_JAAS_CONFIG: `${SCRAM_MODULE};` }, 'admit nobody'],
     [{ KAFKA_CREATE_TOPICS: 'fine:1:1,a/b:1:1' }, "'a/b:1:1' is not created"],
     [
       { KAFKA_LISTENERS: 'PLAINTEXT://:1', POLYMQ_PROFILE: '' },
@@ -168,6 +171,12 @@ describe("the variables of Kafka's images", () => {
     });
     expect(await usersOf({ KAFKA_OPTS: `-Djava.security.auth.login.config=${join(folder, 'jaas')}` })).toBe(
       'ann=a//"b bob=c',
+    );
+    const scram = folderWith({
+      jaas: `KafkaServer {\n${SCRAM_MODULE}\nusername="shop" password="a;b";\n};\nKafkaClient { ${SCRAM_MODULE} username="c" password="d"; };`,
+    });
+    expect(await usersOf({ KAFKA_OPTS: `-Djava.security.auth.login.config=${join(scram, 'jaas')}` })).toBe(
+      'shop=a;b',
     );
     expect(await usersOf({ KAFKA_CLIENT_USERS: 'a,b', KAFKA_CLIENT_PASSWORDS: '1,2' })).toBe('a=1 b=2');
     expect(await usersOf({ KAFKA_CFG_NODE_ID: '0' })).toBe('user=bitnami');
@@ -239,6 +248,31 @@ describe('a broker with several listeners', () => {
     const asBob = kafkaOf(running, { sasl: { ...sasl, username: 'bob' } });
     expect(await (await connected(asBob.admin())).listTopics()).toEqual(['orders']);
   });
+
+  it.each(['', 'username="shop" password="secret"'])(
+    'admits only known users with a SCRAM module that has %j',
+    async (account) => {
+      const { running } = await startDev({
+        KAFKA_LISTENERS: 'SASL_PLAINTEXT://:0,PLAINTEXT://:0',
+        KAFKA_LISTENER_NAME_SASL_PLAINTEXT_SCRAM___SHA___256_SASL_JAAS_CONFIG: `${SCRAM_MODULE} ${account};`,
+      });
+      const sasl = { mechanism: 'scram-sha-256', username: 'shop', password: 'secret' } as const;
+      const logIn = async (config: object): Promise<unknown> =>
+        (await connected(kafkaOf(running, { ...config, retry: { retries: 0 } }).admin())).listTopics();
+      const wire = await wireOf(running);
+      await expect(wire.call('Metadata', 12, { topics: null })).rejects.toThrow('closed before the response');
+      await expect(logIn({ sasl: { ...sasl, mechanism: 'plain', password: 'any' } })).rejects.toThrow(
+        'Authentication failed',
+      );
+      if (account === '') {
+        await expect(logIn({ sasl })).rejects.toThrow('Authentication failed');
+        const open = await KafkaWireClient.connect(running.address('kafka-plaintext').port);
+        await open.call('AlterUserScramCredentials', 0, { upsertions: [scramCredential('shop', 'secret')] });
+        await open.close();
+      }
+      expect(await logIn({ sasl })).toEqual([]);
+    },
+  );
 
   it.each([
     ['true', 1],

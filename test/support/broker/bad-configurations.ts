@@ -186,6 +186,11 @@ export const SAMPLES: Readonly<Record<string, Samples>> = {
     good: [{ name: 'workers', configs: { 'share.auto.offset.reset': 'earliest' } }],
     invalid: [{ name: 'workers', configs: { 'share.auto.offset.reset': 'EARLIEST' } }],
   },
+  'connectors.kafka.acls': {
+    invalid: [{ principal: 'shop', resourceType: 'topic', resourceName: 'orders', allow: ['Read'] }],
+    with: { 'connectors.kafka.authorizer': true },
+  },
+  'connectors.kafka.quotas': { invalid: [{ user: 'shop', producerByteRate: 1000 }] },
   'connectors.kafka.subjects': {
     good: [{ name: 'orders-value', schema: avro('int') }],
     invalid: [{ name: 'orders-value', file: '$FOLDER/missing.avsc' }],

@@ -1137,6 +1137,7 @@ export interface TestBrokerConfig {
                     readonly advertisedHost?: string | undefined;
                     readonly advertisedPort?: number | undefined;
                     readonly optional?: boolean | undefined;
+                    readonly knownUsersOnly?: boolean | undefined;
                   }[]
                 | undefined;
               readonly nodeId?: number | undefined;
@@ -1191,6 +1192,68 @@ export interface TestBrokerConfig {
                 | readonly {
                     readonly name?: string | undefined;
                     readonly configs?: Readonly<Record<string, unknown>> | undefined;
+                  }[]
+                | undefined;
+              readonly acls?:
+                | readonly {
+                    readonly principal?: string | undefined;
+                    readonly resourceType?:
+                      | 'topic'
+                      | 'group'
+                      | 'cluster'
+                      | 'transaction'
+                      | 'delegation-token'
+                      | 'user'
+                      | undefined;
+                    readonly resourceName?: string | undefined;
+                    readonly patternType?: 'literal' | 'prefixed' | undefined;
+                    readonly host?: string | undefined;
+                    readonly allow?:
+                      | readonly (
+                          | 'All'
+                          | 'Read'
+                          | 'Write'
+                          | 'Create'
+                          | 'Delete'
+                          | 'Alter'
+                          | 'Describe'
+                          | 'ClusterAction'
+                          | 'DescribeConfigs'
+                          | 'AlterConfigs'
+                          | 'IdempotentWrite'
+                          | 'CreateTokens'
+                          | 'DescribeTokens'
+                          | 'TwoPhaseCommit'
+                        )[]
+                      | undefined;
+                    readonly deny?:
+                      | readonly (
+                          | 'All'
+                          | 'Read'
+                          | 'Write'
+                          | 'Create'
+                          | 'Delete'
+                          | 'Alter'
+                          | 'Describe'
+                          | 'ClusterAction'
+                          | 'DescribeConfigs'
+                          | 'AlterConfigs'
+                          | 'IdempotentWrite'
+                          | 'CreateTokens'
+                          | 'DescribeTokens'
+                          | 'TwoPhaseCommit'
+                        )[]
+                      | undefined;
+                    readonly optional?: boolean | undefined;
+                  }[]
+                | undefined;
+              readonly quotas?:
+                | readonly {
+                    readonly user?: string | undefined;
+                    readonly clientId?: string | undefined;
+                    readonly producerByteRate?: number | undefined;
+                    readonly consumerByteRate?: number | undefined;
+                    readonly optional?: boolean | undefined;
                   }[]
                 | undefined;
               readonly schemaRegistryEnable?: boolean | undefined;

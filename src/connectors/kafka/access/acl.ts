@@ -7,28 +7,17 @@ import type {
   CreateAclsRequestAclCreation as Acl,
   DescribeAclsRequest as Filter,
 } from '../wire/gen/messages.js';
+import {
+  OPERATIONS,
+  RESOURCE_TYPES as TYPES,
+  type AclDefinition,
+  type Operation,
+  type ResourceType,
+} from './config.js';
 
 /** In each of Kafka's enumerations, 0 is unknown, 1 matches any value in a filter, and the real values begin at 2. */
 const ANY = 1;
 const FIRST = 2;
-const TYPES = ['topic', 'group', 'cluster', 'transaction', 'delegation-token', 'user'];
-const OPERATIONS = [
-  'All',
-  'Read',
-  'Write',
-  'Create',
-  'Delete',
-  'Alter',
-  'Describe',
-  'ClusterAction',
-  'DescribeConfigs',
-  'AlterConfigs',
-  'IdempotentWrite',
-  'CreateTokens',
-  'DescribeTokens',
-  'TwoPhaseCommit',
-] as const;
-export type Operation = (typeof OPERATIONS)[number];
 const MATCH = 2;
 const LITERAL = 3;
 const PREFIXED = 4;
@@ -55,6 +44,34 @@ const RIGHTS: Readonly<Record<string, Partial<Record<Operation, Access>>>> = {
 
 export function operationCode(operation: string): number {
   return OPERATIONS.indexOf(operation as Operation) + FIRST;
+}
+
+/** Kafka's tools and providers write `DescribeConfigs`, `DESCRIBE_CONFIGS` or `describeconfigs`. */
+export function operationNamed(name: string): Operation | undefined {
+  const plain = name.trim().replaceAll('_', '').toLowerCase();
+  return OPERATIONS.find((operation) => operation.toLowerCase() === plain);
+}
+
+/** A definition's ACLs as a request has them, with the denials first. */
+export function aclsOf(definition: AclDefinition): Acl[] {
+  const { principal, resourceType, resourceName, patternType, host = WILDCARD } = definition;
+  const each = (permissionType: number, operations: readonly Operation[] = []): Acl[] =>
+    operations.map((operation) => ({
+      resourceType: TYPES.indexOf(resourceType) + FIRST,
+      resourceName,
+      resourcePatternType: patternType === 'prefixed' ? PREFIXED : LITERAL,
+      principal,
+      host,
+      operation: operationCode(operation),
+      permissionType,
+    }));
+  return [...each(DENY, definition.deny), ...each(ALLOW, definition.allow)];
+}
+
+/** Throws INVALID_REQUEST. */
+export function requireAdministratorFor(rule: StoredRule, hasAdministrator: boolean): void {
+  if (rule.type === CLUSTER.type && !hasAdministrator)
+    throw invalid('An ACL for the cluster could lock everyone out. Set CONNECTORS_KAFKA_SUPER_USERS first.');
 }
 
 function invalid(message: string): KafkaError {
@@ -108,7 +125,7 @@ export type ShownAcl = Omit<Acl, 'resourcePatternType'> & { patternType: number 
 
 export function aclOf({ type, name, isPrefix, user, host, operation, isAllowed }: StoredRule): ShownAcl {
   return {
-    resourceType: TYPES.indexOf(type) + FIRST,
+    resourceType: TYPES.indexOf(type as ResourceType) + FIRST,
     resourceName: name,
     patternType: isPrefix ? PREFIXED : LITERAL,
     principal: USER_PREFIX + user,
@@ -117,6 +134,27 @@ export function aclOf({ type, name, isPrefix, user, host, operation, isAllowed }
     permissionType: isAllowed ? ALLOW : DENY,
   };
 }
+
+/** The words for an ACL's codes. */
+export function namesOf(acl: ShownAcl): Record<'type' | 'pattern' | 'operation' | 'permission', string> {
+  return {
+    type: TYPES[acl.resourceType - FIRST] ?? 'unknown',
+    pattern: acl.patternType === PREFIXED ? 'prefixed' : 'literal',
+    operation: OPERATIONS[acl.operation - FIRST] ?? 'Unknown',
+    permission: acl.permissionType === ALLOW ? 'allow' : 'deny',
+  };
+}
+
+/** The filter that matches every ACL. */
+export const ANY_ACL: Filter = {
+  resourceTypeFilter: ANY,
+  resourceNameFilter: null,
+  patternTypeFilter: ANY,
+  principalFilter: null,
+  hostFilter: null,
+  operation: ANY,
+  permissionType: ANY,
+};
 
 /** For the audit log. */
 export function formatRule({ type, name, isPrefix, user, host, operation, isAllowed }: StoredRule): string {

@@ -24,6 +24,7 @@ export class Authorizer {
   readonly allowsUncovered: boolean;
   readonly stop: () => void;
   readonly #superUsers: ReadonlySet<string>;
+  readonly #namesSuperUsers: boolean;
   #hasUnenforcedRules = false;
 
   /** Throws if the store has ACLs that would be ignored. */
@@ -33,6 +34,7 @@ export class Authorizer {
     this.rules = isOn ? identity.stored?.rules : undefined;
     this.standsAlone = isOn && !clients.hasRules;
     this.allowsUncovered = this.standsAlone && config.allowEveryoneIfNoAclFound;
+    this.#namesSuperUsers = config.superUsers !== '';
     // A token could have the name that stands for no login.
     this.#superUsers = new Set(
       superUsersOf(config).filter((name) => name !== ANONYMOUS_USER || !identity.required),
@@ -61,6 +63,11 @@ export class Authorizer {
 
   get hasAdministrator(): boolean {
     return this.clients.hasRules || this.#superUsers.size > 0;
+  }
+
+  /** Whether the principal is a super user only because the configuration names none. */
+  isDefaultSuperUser(principal: string): boolean {
+    return this.standsAlone && !this.#namesSuperUsers && this.#superUsers.has(principal);
   }
 
   isSuperUser(principal: string, origin: Origin): boolean {

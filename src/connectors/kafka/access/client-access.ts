@@ -8,7 +8,8 @@ import { WILDCARD, type NamedResource, type StoredRule } from '../../kit/access/
 import { CLUSTER_CHANNEL } from '../session/rights.js';
 import { resourceOfChannel } from '../topics/names.js';
 import type { ApiName } from '../wire/schema.js';
-import { CLUSTER, type Operation } from './acl.js';
+import { CLUSTER } from './acl.js';
+import type { Operation } from './config.js';
 import { ANONYMOUS_USER, type Authorizer } from './authorizer.js';
 import { REQUEST_OPERATIONS, type RequestOperations } from './request-operations.js';
 

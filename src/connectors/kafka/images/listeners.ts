@@ -16,11 +16,11 @@ const ADDRESS = /^([\w-]{1,64}):\/\/(?:\[([\da-f:.]+)\]|([\w.-]{0,255})):(\d{1,5
 const ALL_ADDRESSES = ['', '0.0.0.0', '::'];
 const LOOPBACK = /^(localhost|127\..*|::1)$/;
 
-/** The listeners that can be opened. `given` reads Polymq's own settings. */
+/** The listeners that can be opened, and the variable that lists them. `given` reads Polymq's own settings. */
 export function readListeners(
   variables: Variables,
   given: (key: string) => string,
-): readonly ListenerDefinition[] {
+): { readonly listeners: readonly ListenerDefinition[]; readonly source: string } {
   const advertised = [...addressesOf(variables, 'ADVERTISED_LISTENERS'), ...olderAddress(variables)];
   const listed = addressesOf(variables, 'LISTENERS');
   const bound = listed.length > 0 ? listed : defaultAddresses(variables, advertised);
@@ -61,10 +61,9 @@ export function readListeners(
   }
   for (const { name, source } of advertised.filter((one) => !bound.some(({ name }) => name === one.name)))
     variables.warn(source, `${name} is ignored, because no listener has that name`);
-  if (listeners.length > 0) variables.set('listeners', bound[0]?.source ?? '', listeners);
-  else if (bound.length > 0)
+  if (listeners.length === 0 && bound.length > 0)
     variables.warn(bound[0]?.source ?? '', 'no listener is left, so the default port is used');
-  return listeners;
+  return { listeners, source: bound[0]?.source ?? '' };
 }
 
 const UNKNOWN_PROTOCOL = `has none of the protocols ${SECURITY_PROTOCOLS.join(', ')} in KAFKA_LISTENER_SECURITY_PROTOCOL_MAP`;

@@ -57,12 +57,19 @@ export const readImageVariables: ForeignReader = (environment, given) => {
     if (Number(text) > max) variables.warn(name, `Polymq's limit of ${max} bytes is used instead`);
     if (text !== undefined) variables.set(setting, name, Number(text) > max ? max : text);
   }
-  const listeners = readListeners(variables, given);
+  const { listeners, source } = readListeners(variables, given);
   const hasSasl = listeners.some(({ protocol }) => protocol?.startsWith('SASL'));
   const users = hasSasl ? readUsers(variables, given('connectors.kafka.users') !== '') : undefined;
+  const guard = users?.awaitsScramUsers === true ? { knownUsersOnly: true } : {};
+  if (listeners.length > 0)
+    variables.set(
+      'listeners',
+      source,
+      listeners.map((one) => (one.protocol?.startsWith('SASL') === true ? { ...one, ...guard } : one)),
+    );
   const hasOwnAdministrators =
     given('connectors.kafka.superUsers') !== '' || asBoolean(given('connectors.kafka.authorizer')) === true;
-  readAuthorizer(variables, hasOwnAdministrators ? undefined : users);
+  readAuthorizer(variables, hasOwnAdministrators ? undefined : users?.names);
   readTopics(variables);
   warnOfUnused(variables);
   return variables;

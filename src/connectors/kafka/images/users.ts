@@ -1,17 +1,27 @@
 import { FileError, readTextFile } from '../../../input/files/read-file.js';
+import { readBrokerJaas } from './jaas.js';
 import type { Variables } from './variables.js';
 
 /** Bitnami's image has this login unless it is given others. */
 const BITNAMI_LOGIN = { name: 'user', password: 'bitnami' };
 
-/** Takes the users of all SASL listeners together, from JAAS variables, a JAAS file and Bitnami's lists. Returns their names. */
-export function readUsers(variables: Variables, hasOwnUsers: boolean): readonly string[] {
-  const found = [
+export interface SaslUsers {
+  readonly names: readonly string[];
+  /** Whether there are none yet, and Kafka would admit only the users that its administrator adds. */
+  readonly awaitsScramUsers: boolean;
+}
+
+/** Takes the users of all SASL listeners together, from JAAS variables, a JAAS file and Bitnami's lists. */
+export function readUsers(variables: Variables, hasOwnUsers: boolean): SaslUsers {
+  const configurations = [
     ...variables.rest
       .filter((name) => name.endsWith('SASL_JAAS_CONFIG'))
-      .map((source) => ({ source, users: usersOfJaas(variables.take(source) ?? '') })),
-    { source: 'OPTS', users: usersOfJaas(jaasFileOf(variables)) },
-  ].filter(({ users }) => users.length > 0);
+      .map((source) => ({ source, ...readBrokerJaas(variables.take(source) ?? '') })),
+    { source: 'OPTS', ...readBrokerJaas(jaasFileOf(variables)) },
+  ];
+  const found = configurations
+    .filter(({ users }) => users.length > 0)
+    .map(({ source, users }) => ({ source, users }));
   const names = variables.takeList('CLIENT_USERS', /[,;\s]/);
   const passwords = variables.takeList('CLIENT_PASSWORDS', /[,;\s]/);
   if (names.length + passwords.length > 0 || (variables.isForBitnami && found.length === 0 && !hasOwnUsers)) {
@@ -28,13 +38,18 @@ export function readUsers(variables: Variables, hasOwnUsers: boolean): readonly 
     found.push({ source: 'CLIENT_USERS', users });
   }
   const users = new Map(found.flatMap((one) => one.users).map((user) => [user.name, user]));
+  const modules = configurations.flatMap((one) => one.modules);
+  const hasNone = users.size === 0 && !hasOwnUsers;
+  const awaitsScramUsers = hasNone && modules.length > 0 && modules.every((kind) => kind === 'Scram');
   if (found[0] !== undefined) variables.set('users', found[0].source, [...users.values()]);
-  else if (!hasOwnUsers)
+  else if (hasNone)
     variables.warn(
       'LISTENERS',
-      'no SASL user was found, so passwords are not checked. Set CONNECTORS_KAFKA_USERS',
+      awaitsScramUsers
+        ? 'there is no SCRAM user yet, so the SASL listeners admit nobody. Set CONNECTORS_KAFKA_USERS, or add users with kafka-configs through a PLAINTEXT listener'
+        : 'no SASL user was found, so clients need no login, PLAIN passwords are not checked, and SCRAM logins fail. Set CONNECTORS_KAFKA_USERS',
     );
-  return [...users.keys()];
+  return { names: [...users.keys()], awaitsScramUsers };
 }
 
 /** `saslUsers` is undefined if no listener has SASL, or if Polymq's own settings choose the administrators. */
@@ -60,19 +75,6 @@ export function readAuthorizer(variables: Variables, saslUsers: readonly string[
   if (superUsers.length > 0) variables.set('superUsers', 'SUPER_USERS', superUsers.join(';'));
   if (allowsEveryone !== undefined)
     variables.set('allowEveryoneIfNoAclFound', 'ALLOW_EVERYONE_IF_NO_ACL_FOUND', allowsEveryone);
-}
-
-/** A broker's PLAIN module lists its users as `user_alice="secret"`. */
-function usersOfJaas(text: string): { readonly name: string; readonly password: string }[] {
-  // ZooKeeper's users are in a section of their own, and quoted text may look like a comment.
-  const options = text
-    .replace(/("(?:\\.|[^"\\])*")|\/\/.*|\/\*[^]*?\*\//g, '$1')
-    .replace(/(^|\s)(Server|Client|QuorumServer)\s*\{[^]*?\}\s*;/g, '');
-  const pairs = options.matchAll(/([^\s="';]+)\s*=\s*(?:"((?:\\.|[^"\\])*)"|'([^']*)'|([^\s;]+))/g);
-  return [...pairs].flatMap(([, option = '', quoted, ...others]) => {
-    const password = quoted?.replace(/\\(.)/g, '$1') ?? others[0] ?? others[1] ?? '';
-    return option.startsWith('user_') ? [{ name: option.slice('user_'.length), password }] : [];
-  });
 }
 
 function jaasFileOf(variables: Variables): string {

@@ -19,6 +19,8 @@ export interface KafkaListener {
   readonly hasTls: boolean;
   /** Undefined unless `listeners` gives one. The port then requires a login as soon as there are users. */
   readonly protocol: SecurityProtocol | undefined;
+  /** Whether it checks logins even while there are no users. */
+  readonly knownUsersOnly: boolean;
   /** '' and 0 stand for the address that the client has connected to. */
   readonly advertisedHost: string;
   readonly advertisedPort: number;
@@ -48,7 +50,12 @@ export function listenersOf(config: KafkaConfig): readonly KafkaListener[] {
 }
 
 function mainListener(config: KafkaConfig, hasTls: boolean): KafkaListener {
-  const common = { hasTls, protocol: undefined, advertisedHost: config.advertisedHost };
+  const common = {
+    hasTls,
+    protocol: undefined,
+    knownUsersOnly: false,
+    advertisedHost: config.advertisedHost,
+  };
   return hasTls
     ? {
         ...common,
@@ -78,6 +85,7 @@ function listedListener(definition: ListenerDefinition, config: KafkaConfig): Ka
     variable: LIST_VARIABLE,
     hasTls: usesTls(protocolOf(definition)),
     protocol,
+    knownUsersOnly: definition.knownUsersOnly === true,
     advertisedHost: advertisedHost ?? config.advertisedHost,
     advertisedPort,
   };

@@ -58,13 +58,12 @@ export class Login {
   constructor(context: SessionContext, parts: LoginParts) {
     this.#context = context;
     this.#parts = parts;
-    const hasSasl = listenersOf(parts.config)
-      .find(({ name }) => name === context.listener)
-      ?.protocol?.startsWith('SASL');
+    const listener = listenersOf(parts.config).find(({ name }) => name === context.listener);
+    const hasSasl = listener?.protocol?.startsWith('SASL');
+    const checksLogins = parts.authorizer.standsAlone || listener?.knownUsersOnly === true;
     // As in Kafka, a listener whose protocol has no SASL asks for no login. The broker's own authentication has no such exception.
     this.#users = !context.isLoginRequired && hasSasl === false ? NO_LOGINS : parts.users;
-    this.isRequired =
-      context.isLoginRequired || !this.#users.isEmpty || (hasSasl === true && parts.authorizer.standsAlone);
+    this.isRequired = context.isLoginRequired || !this.#users.isEmpty || (hasSasl === true && checksLogins);
     if (this.isRequired) this.#context.loginDeadline.start();
   }
 
@@ -200,12 +199,11 @@ export class Login {
   }
 
   #refusingSetting(): string {
-    const { config, authorizer } = this.#parts;
+    const { config } = this.#parts;
     if (config.users.length > 0) return 'CONNECTORS_KAFKA_USERS';
     if (this.#context.isLoginRequired)
       return this.#users.isEmpty ? 'AUTHENTICATION_ENABLE' : 'AUTHENTICATION_USERS';
-    if (config.authorizer) return 'CONNECTORS_KAFKA_AUTHORIZER';
-    return authorizer.scram === undefined ? 'CONNECTORS_KAFKA_USERS' : 'CONNECTORS_KAFKA_SUPER_USERS';
+    return config.authorizer ? 'CONNECTORS_KAFKA_AUTHORIZER' : 'CONNECTORS_KAFKA_USERS';
   }
 }
 

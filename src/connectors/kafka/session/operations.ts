@@ -2,7 +2,8 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Right } from '../../kit/access/declarations.js';
 import type { NamedResource } from '../../kit/access/stored-access.js';
-import { CLUSTER, operationCode, type Operation } from '../access/acl.js';
+import { CLUSTER, operationCode } from '../access/acl.js';
+import type { Operation } from '../access/config.js';
 import { channelOf } from '../topics/names.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
 import type { OpenCall } from './handler.js';

@@ -14,7 +14,7 @@ import type { Complete, Sparse } from '../wire/schema.js';
 
 const RETRY_MS = 200;
 
-/** A connection without TLS or SASL that sends one request at a time. */
+/** A connection without TLS that sends one request at a time. */
 export class ToolClient {
   readonly #socket: Socket;
   readonly #chunks: AsyncIterator<unknown[]>;
@@ -60,7 +60,7 @@ export class ToolClient {
       const next = await this.#chunks.next().catch(() => undefined);
       if (next === undefined || next.done === true)
         throw new Error(
-          `The broker did not answer ${name}. This command needs a listener without SASL or TLS`,
+          `The broker did not answer ${name}. This command needs a listener without SASL or TLS, or a SASL login in --command-config`,
         );
       frame = Buffer.concat([frame, next.value[0] as Buffer]);
     }

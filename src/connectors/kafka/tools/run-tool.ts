@@ -2,18 +2,23 @@
 import { basename } from 'node:path';
 import { parseArgs } from 'node:util';
 import { APIS } from '../wire/codec.js';
+import { kafkaAcls } from './acls.js';
 import { ToolClient } from './client.js';
-import { kafkaTopics, type ToolContext } from './topics.js';
+import { kafkaConfigs } from './configs.js';
+import { logIn, readLogin } from './login.js';
+import { CONNECTION, type ToolContext } from './options.js';
+import { kafkaTopics } from './topics.js';
 
 /** How long a command waits for the broker and its answers, as in Kafka's tools. */
 const WAIT_MS = 60_000;
-const SERVER = { 'bootstrap-server': { type: 'string', short: 'b' } } as const;
 
 const TOOLS: Readonly<Record<string, (args: string[], context: ToolContext) => Promise<void>>> = {
   'kafka-topics': kafkaTopics,
+  'kafka-acls': kafkaAcls,
+  'kafka-configs': kafkaConfigs,
 
   async 'kafka-broker-api-versions'(args, { connect, print }) {
-    const client = await connect(parseArgs({ args, options: SERVER }).values['bootstrap-server']);
+    const client = await connect(parseArgs({ args, options: CONNECTION }).values);
     const { apiKeys } = await client.call('ApiVersions', 0, {});
     const lines = apiKeys.map(({ apiKey, minVersion, maxVersion }) => {
       const name = Object.values(APIS).find(({ key }) => key === apiKey)?.name ?? 'UNKNOWN';
@@ -24,19 +29,19 @@ const TOOLS: Readonly<Record<string, (args: string[], context: ToolContext) => P
   },
 
   async 'kafka-cluster'(args, { connect, print }) {
-    const { values, positionals } = parseArgs({ args, options: SERVER, allowPositionals: true });
+    const { values, positionals } = parseArgs({ args, options: CONNECTION, allowPositionals: true });
     if (positionals.join(' ') !== 'cluster-id')
       throw new Error("Polymq's dev image supports only `cluster-id`");
-    print(`Cluster ID: ${(await clusterOf(await connect(values['bootstrap-server']))).clusterId ?? ''}`);
+    print(`Cluster ID: ${(await clusterOf(await connect(values))).clusterId ?? ''}`);
   },
 
   /** Confluent's command for waiting. */
   async cub(args, { connect }) {
-    const { values, positionals } = parseArgs({ args, options: SERVER, allowPositionals: true });
+    const { values, positionals } = parseArgs({ args, options: CONNECTION, allowPositionals: true });
     const [, count, seconds] = /^kafka-ready (\d+) (\d{1,6})$/.exec(positionals.join(' ')) ?? [];
     if (count === undefined)
       throw new Error("Polymq's dev image supports only `kafka-ready -b HOST:PORT BROKERS SECONDS`");
-    const { brokers } = await clusterOf(await connect(values['bootstrap-server'], Number(seconds) * 1000));
+    const { brokers } = await clusterOf(await connect(values, Number(seconds) * 1000));
     if (brokers.length < Number(count))
       throw new Error(`Expected ${count} brokers, but found ${brokers.length}`);
   },
@@ -51,9 +56,13 @@ export async function runTool(
 ): Promise<number> {
   const name = basename(program, '.sh');
   let client: ToolClient | undefined;
-  const connect: ToolContext['connect'] = async (servers, waitMs = WAIT_MS) => {
+  const connect: ToolContext['connect'] = async (options, waitMs = WAIT_MS) => {
+    const { 'bootstrap-server': servers, 'command-config': path } = options;
     if (servers === undefined) throw new Error('Give the broker as --bootstrap-server HOST:PORT');
-    return (client = await ToolClient.connect(servers, AbortSignal.timeout(waitMs)));
+    const login = path === undefined ? undefined : readLogin(path);
+    client = await ToolClient.connect(servers, AbortSignal.timeout(waitMs));
+    if (login !== undefined) await logIn(client, login);
+    return client;
   };
   try {
     const tool = TOOLS[name];
@@ -63,7 +72,11 @@ export async function runTool(
   } catch (caught) {
     const { code, message } = caught as NodeJS.ErrnoException;
     const option = code === 'ERR_PARSE_ARGS_UNKNOWN_OPTION' ? /'.+?'/.exec(message)?.[0] : undefined;
-    const unsupported = `The stand-in in Polymq's dev image does not support the option ${option ?? ''}. Run Kafka's own command from Kafka's image`;
+    const isForZooKeeper = option === "'--zookeeper'" || option === "'--authorizer-properties'";
+    const advice = isForZooKeeper
+      ? 'Polymq has no ZooKeeper, so give the broker as --bootstrap-server'
+      : "Run Kafka's own command from Kafka's image";
+    const unsupported = `The stand-in in Polymq's dev image does not support the option ${option ?? ''}. ${advice}`;
     error(`${name}: ${option === undefined ? message : unsupported}\n`);
     return 1;
   } finally {

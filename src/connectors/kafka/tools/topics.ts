@@ -1,17 +1,11 @@
 import { parseArgs } from 'node:util';
-import { ErrorCode, errorName } from '../wire/errors.js';
+import { ErrorCode } from '../wire/errors.js';
 import type { ToolClient } from './client.js';
+import { ownConfigs } from './configs.js';
+import { actionOf, check, CONNECTION, FLAG, TEXT, TEXTS, type ToolContext } from './options.js';
 
-export interface ToolContext {
-  /** Takes the value of `--bootstrap-server`. */
-  readonly connect: (servers: string | undefined, waitMs?: number) => Promise<ToolClient>;
-  readonly print: (line: string) => void;
-}
-
-const TEXT = { type: 'string' } as const;
-const FLAG = { type: 'boolean' } as const;
 const OPTIONS = {
-  'bootstrap-server': TEXT,
+  ...CONNECTION,
   create: FLAG,
   list: FLAG,
   describe: FLAG,
@@ -20,31 +14,26 @@ const OPTIONS = {
   topic: TEXT,
   partitions: TEXT,
   'replication-factor': TEXT,
-  config: { type: 'string', multiple: true },
+  config: TEXTS,
   'if-not-exists': FLAG,
   'if-exists': FLAG,
   'exclude-internal': FLAG,
 } as const;
 const ACTIONS = ['create', 'list', 'describe', 'alter', 'delete'] as const;
 const TIMEOUT_MS = 30_000;
-/** The source of a setting that the topic has for itself. */
-const TOPIC_SOURCE = 1;
-const TOPIC_RESOURCE = 2;
 
 type Options = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>['values'];
 
 /** The common uses of `kafka-topics`. */
 export async function kafkaTopics(args: string[], { connect, print }: ToolContext): Promise<void> {
   const options = parseArgs({ args, options: OPTIONS }).values;
-  const [action, ...others] = ACTIONS.filter((one) => options[one]);
-  if (action === undefined || others.length > 0)
-    throw new Error(`Give exactly one of --${ACTIONS.join(', --')}`);
+  const action = actionOf(options, ACTIONS);
   if (options.topic === undefined && action !== 'list' && action !== 'describe')
     throw new Error(`--${action} needs --topic`);
   if (action === 'alter' && options.partitions === undefined) throw new Error('--alter needs --partitions');
   if (action !== 'create' && (options.config ?? options['replication-factor']) !== undefined)
     throw new Error('--config and --replication-factor can be used only with --create');
-  const client = await connect(options['bootstrap-server']);
+  const client = await connect(options);
   if (action === 'create') return create(client, options, print);
 
   // As in Kafka's tool, --topic is a regular expression here, in which a comma means "or".
@@ -69,7 +58,7 @@ export async function kafkaTopics(args: string[], { connect, print }: ToolContex
       check((await client.call('CreatePartitions', 2, { topics: wanted, timeoutMs: TIMEOUT_MS })).results);
     } else {
       const replicas = partitions[0]?.replicaNodes.length ?? 0;
-      const configs = await ownConfigs(client, name);
+      const configs = (await ownConfigs(client, 'topics', name)).join();
       print(
         `Topic: ${name}\tPartitionCount: ${partitions.length}\tReplicationFactor: ${replicas}\tConfigs: ${configs}`,
       );
@@ -101,16 +90,6 @@ async function create(client: ToolClient, options: Options, print: ToolContext['
   print(`Created topic ${name}.`);
 }
 
-async function ownConfigs(client: ToolClient, resourceName: string): Promise<string> {
-  const resources = [{ resourceType: TOPIC_RESOURCE, resourceName, configurationKeys: null }];
-  const { results } = await client.call('DescribeConfigs', 2, { resources });
-  check(results);
-  return results
-    .flatMap(({ configs }) => configs.filter(({ configSource }) => configSource === TOPIC_SOURCE))
-    .map(({ name, value }) => `${name}=${value ?? ''}`)
-    .join();
-}
-
 /** -1 asks for the broker's default. */
 function countOf(options: Options, name: 'partitions' | 'replication-factor'): number {
   const text = options[name];
@@ -118,11 +97,4 @@ function countOf(options: Options, name: 'partitions' | 'replication-factor'): n
   if (!/^[1-9]\d{0,3}$/.test(text))
     throw new Error(`--${name} must be a number from 1 to 9999, not '${text}'`);
   return Number(text);
-}
-
-function check(
-  results: readonly { readonly errorCode: number; readonly errorMessage: string | null }[],
-): void {
-  const failed = results.find(({ errorCode }) => errorCode !== 0);
-  if (failed !== undefined) throw new Error(`${errorName(failed.errorCode)}: ${failed.errorMessage ?? ''}`);
 }

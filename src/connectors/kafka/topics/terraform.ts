@@ -4,6 +4,7 @@ import { isTable, type Table } from '../../../input/schemas/read.js';
 import { filled } from '../../kit/importer.js';
 import { notKnown } from '../../kit/not-known.js';
 import type { TerraformMapping, TerraformResource } from '../../kit/terraform.js';
+import { ACCESS_TYPES, importAcls, importQuotas } from '../access/terraform.js';
 import { importSubjects, REGISTRY_TYPES } from '../schema-registry/terraform.js';
 import { KafkaError } from '../wire/errors.js';
 import { PARTITIONS_MAX, topicNameProblem } from './names.js';
@@ -24,7 +25,7 @@ const WITHOUT_EFFECT =
 
 export const terraform: TerraformMapping = {
   related: /^(confluent_)?kafka_|^confluent_(schema|subject)_/,
-  types: [...Object.keys(TOPICS), ...REGISTRY_TYPES],
+  types: [...Object.keys(TOPICS), ...REGISTRY_TYPES, ...ACCESS_TYPES],
   computed: { kafka_topic: { id: (topic) => topic.required('name') } },
   convert(project) {
     const topics = new Map<string, Table>();
@@ -50,6 +51,8 @@ export const terraform: TerraformMapping = {
         'connectors.kafka.topics': [...topics.values()],
         'connectors.kafka.schemaRegistryEnable': subjects.length > 0 ? true : undefined,
         'connectors.kafka.subjects': subjects,
+        'connectors.kafka.acls': importAcls(project, notes),
+        'connectors.kafka.quotas': importQuotas(project),
       }),
       notes,
     };

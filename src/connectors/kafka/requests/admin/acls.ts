@@ -1,6 +1,13 @@
 import { Slice } from '../../../../base/slices.js';
 import type { StoredRule } from '../../../kit/access/stored-access.js';
-import { aclOf, CLUSTER, compileFilter, formatRule, ruleOf, type ShownAcl } from '../../access/acl.js';
+import {
+  aclOf,
+  compileFilter,
+  formatRule,
+  requireAdministratorFor,
+  ruleOf,
+  type ShownAcl,
+} from '../../access/acl.js';
 import { failureOf } from '../../session/failures.js';
 import type { Handler, Handlers } from '../../session/handler.js';
 import { mapInSlices } from '../../session/lists.js';
@@ -50,10 +57,7 @@ const createAcls: Handler<'CreateAcls'> = {
     const results = await mapInSlices(ordered, (acl) =>
       run(async () => {
         const rule = ruleOf(acl);
-        if (rule.type === CLUSTER.type && !hasAdministrator)
-          throw invalidRequest(
-            'An ACL for the cluster could lock everyone out. Set CONNECTORS_KAFKA_SUPER_USERS first.',
-          );
+        requireAdministratorFor(rule, hasAdministrator);
         await rules.add(rule);
         call.client.noteChange('CreateAcls', formatRule(rule), 'user');
       }),

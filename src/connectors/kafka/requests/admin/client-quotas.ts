@@ -6,21 +6,13 @@ import type {
   DescribeClientQuotasRequest,
 } from '../../wire/gen/messages.js';
 import { isRefused } from '../../session/rights.js';
-import type { ByteRates, Direction, QuotaSubject } from '../../../kit/quotas/quota.js';
+import type { QuotaSubject } from '../../../kit/quotas/quota.js';
 import { distinct, mapInSlices, repeatedKeys } from '../../session/lists.js';
-import { QUOTA_NAME_CHARS_MAX } from '../../session/quota.js';
+import { CLIENT_ID, ENTITY_TYPES, IP, RATES, ratesOf, subjectOf, USER } from '../../access/quota-entries.js';
 import { administering, invalidRequest, requireSuperUser } from './outcomes.js';
 
 type Filter = DescribeClientQuotasRequest['components'];
 
-const USER = 'user';
-const CLIENT_ID = 'client-id';
-const IP = 'ip';
-const ENTITY_TYPES = new Set([USER, CLIENT_ID, IP]);
-const RATES = new Map<string, Direction>([
-  ['producer_byte_rate', 'send'],
-  ['consumer_byte_rate', 'receive'],
-]);
 /** How a filter matches the name of an entity. */
 const EXACT = 0;
 const DEFAULT = 1;
@@ -127,38 +119,6 @@ function formatEntity({ entity }: Entry): string {
     )
     .sort()
     .join(', ');
-}
-
-function subjectOf({ entity }: Entry): QuotaSubject {
-  const names = new Map(entity.map(({ entityType, entityName }) => [entityType, entityName]));
-  if (
-    names.size === 0 ||
-    (names.has(IP) && names.size > 1) ||
-    [...names.keys()].some((type) => !ENTITY_TYPES.has(type))
-  )
-    throw invalidRequest('A quota is for a user, a client id, or both.');
-  if ([...names.values()].some((name) => name === '' || (name?.length ?? 0) > QUOTA_NAME_CHARS_MAX))
-    throw invalidRequest(`A name in a quota has 1 to ${QUOTA_NAME_CHARS_MAX} characters.`);
-  return { user: names.get(USER), application: names.get(CLIENT_ID) };
-}
-
-function ratesOf({ entity, ops }: Entry): ByteRates {
-  if (repeatedKeys(ops, ({ key }) => key).size > 0)
-    throw invalidRequest('The request names a quota more than once.');
-  const isForIp = entity[0]?.entityType === IP;
-  const rates: { [Name in Direction]?: number | undefined } = {};
-  for (const { key, value, remove } of ops) {
-    const direction = isForIp ? undefined : RATES.get(key);
-    if (remove && direction === undefined) continue;
-    if (direction === undefined)
-      throw invalidRequest(
-        `Polymq cannot enforce the quota ${quoted(key)}. It has producer_byte_rate and consumer_byte_rate, for users and client ids.`,
-      );
-    if (!remove && !(Number.isInteger(value) && value > 0 && value <= 2 ** 63))
-      throw invalidRequest(`${key} must be a whole number above 0.`);
-    rates[direction] = remove ? undefined : value;
-  }
-  return rates;
 }
 
 export const CLIENT_QUOTA_HANDLERS: Handlers = {

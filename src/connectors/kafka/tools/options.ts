@@ -1,0 +1,34 @@
+/** What the stand-ins for Kafka's commands share. */
+import { errorName } from '../wire/errors.js';
+import type { ToolClient } from './client.js';
+
+export const TEXT = { type: 'string' } as const;
+export const TEXTS = { type: 'string', multiple: true } as const;
+export const FLAG = { type: 'boolean' } as const;
+export const CONNECTION = { 'bootstrap-server': { ...TEXT, short: 'b' }, 'command-config': TEXT } as const;
+
+export interface ToolContext {
+  readonly connect: (
+    options: { readonly [Name in keyof typeof CONNECTION]?: string | undefined },
+    waitMs?: number,
+  ) => Promise<ToolClient>;
+  readonly print: (line: string) => void;
+}
+
+export function actionOf<Action extends string>(
+  options: { readonly [Name in Action]?: boolean | undefined },
+  actions: readonly Action[],
+): Action {
+  const [action, ...others] = actions.filter((one) => options[one]);
+  if (action === undefined || others.length > 0)
+    throw new Error(`Give exactly one of --${actions.join(', --')}`);
+  return action;
+}
+
+/** Throws the first error among the results of a request. */
+export function check(
+  results: readonly { readonly errorCode: number; readonly errorMessage?: string | null }[],
+): void {
+  const failed = results.find(({ errorCode }) => errorCode !== 0);
+  if (failed !== undefined) throw new Error(`${errorName(failed.errorCode)}: ${failed.errorMessage ?? ''}`);
+}
