@@ -65,6 +65,8 @@ COPY --from=build /build/image/kafka /
 WORKDIR /var/lib/localstack
 # AWS_ENDPOINT_URL keeps health checks and `docker exec` away from the real AWS too.
 ENV POLYMQ_PROFILE=dev STORE_PATH= CONNECTORS_PUB_SUB_EXTRA_PORTS=8681,8682 AWS_ENDPOINT_URL=http://localhost:4566
+# The health check does not pass through the entry point, and must know whether this file turns on TLS.
+ENV RABBITMQ_CONFIG_FILE=/etc/rabbitmq/rabbitmq.conf
 EXPOSE 15672 8681 8682
 ENTRYPOINT ["docker-entrypoint.sh"]
 CMD []

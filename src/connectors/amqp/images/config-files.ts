@@ -18,9 +18,17 @@ export interface ConfigEntry {
 
 /** `{load_definitions, "/path"}` or `{local_path, <<"/path">>}`. */
 const ERLANG_DEFINITIONS = /\{\s*(?:load_definitions|local_path)\s*,\s*(?:<<\s*)?"([^"]*)"/g;
+const ERLANG_NAME = /\{\s*([a-z]\w*)\s*,/g;
+/** The applications, and the terms that name the definitions. */
+const ERLANG_READ = /^(rabbit(mq_\w+)?|(load_)?definitions|local_path|import_backend|loopback_users)$/;
+/** The terms that keep clients out, each with its line of `rabbitmq.conf`. */
+const ERLANG_GUARDS: readonly (readonly [pattern: RegExp, name: string, value: string])[] = [
+  [/\{\s*tcp_listeners\s*,\s*\[\s*\]/, 'listeners.tcp', 'none'],
+  [/rabbit_auth_backend_(?!internal)/, 'auth_backends', 'other'],
+];
 /** Quoted text, which may contain a percent sign, or a comment. */
 const ERLANG_TEXT_OR_COMMENT = /("(?:[^"\\]|\\.)*")|%.*/g;
-const CONF_LINE = /^[ \t]*([\w.]+)[ \t]*=[ \t]*(?:'(.*)'|"(.*)"|([^\s#]+))/gm;
+const CONF_LINE = /^[ \t]*([\w.-]+)[ \t]*=[ \t]*(?:'(.*)'|"(.*)"|([^\s#]+))/gm;
 
 /** The settings in the files that RabbitMQ's variables point to. A later entry overrides an earlier one. */
 export function readConfigFiles(
@@ -37,7 +45,19 @@ export function readConfigFiles(
   ];
   return paths.flatMap((path) => {
     const text = textAt(path, warn);
-    return path.endsWith('.config') ? erlangEntries(text, path) : confEntries(text, path);
+    if (!path.endsWith('.config')) return confEntries(text, path);
+    const terms = text.replace(ERLANG_TEXT_OR_COMMENT, '$1');
+    const others = new Set(Array.from(terms.matchAll(ERLANG_NAME), ([, name = '']) => name));
+    const unread = [...others].filter((name) => !ERLANG_READ.test(name));
+    if (unread.length > 0)
+      warn(
+        `${path}: Polymq reads only the path of the definitions from Erlang terms, so these have no effect: ${unread.join(', ')}`,
+      );
+    const guards = ERLANG_GUARDS.filter(([pattern]) => pattern.test(terms));
+    return [
+      ...erlangEntries(text, path),
+      ...guards.map(([, name, value]) => ({ name, value, origin: path })),
+    ];
   });
 }
 

@@ -1,8 +1,11 @@
 import { existsSync } from 'node:fs';
 import { asBoolean } from '../../../input/files/scalars.js';
 import type { Environment } from '../../../input/files/variables.js';
-import type { ForeignReader, ForeignValue } from '../../kit/foreign-settings.js';
+import type { ForeignReader } from '../../kit/foreign-settings.js';
 import { erlangEntries, readConfigFiles, readPlugins, type ConfigEntry } from './config-files.js';
+import { Entries } from './entries.js';
+import { readGuards } from './guards.js';
+import { warnOfUnused } from './unused.js';
 
 const DEFINITIONS = 'connectors.amqp.definitionsFile';
 const PORT = 'connectors.amqp.port';
@@ -17,6 +20,15 @@ const KEYS: ReadonlyMap<string, string> = new Map([
   ['listeners.tcp.default', PORT],
   ['management.tcp.port', MANAGEMENT_PORT],
   ['management.listener.port', MANAGEMENT_PORT],
+  ['default_user', 'connectors.amqp.initialUser'],
+  ['default_pass', 'connectors.amqp.initialPassword'],
+  ['default_vhost', 'connectors.amqp.initialVhost'],
+  ['default_queue_type', 'connectors.amqp.defaultQueueType'],
+  ['max_message_size', 'connectors.amqp.maxMessageSize'],
+  ['consumer_timeout', 'connectors.amqp.consumerTimeoutMs'],
+  ['heartbeat', 'connectors.amqp.heartbeatSeconds'],
+  ['channel_max', 'connectors.amqp.channelMax'],
+  ['frame_max', 'connectors.amqp.maxFrameSize'],
 ]);
 
 /** These count only if the MQTT plug-in is enabled. */
@@ -43,32 +55,35 @@ const ERLANG_ARGUMENTS = [
 const DEFINITIONS_ARGUMENT = /-rabbit\w*\s+load_definitions\s+(?:['<]*"([^"]*)"|'([^']*)'|(\S+))/g;
 const BITNAMI_DEFINITIONS = '/app/load_definition.json';
 
-/** Takes the ports, the path of the definitions and MQTT's exchange from RabbitMQ's variables, and from the files that they name. */
-export const readRabbitMqVariables: ForeignReader = (environment) => {
+/** Takes the settings from RabbitMQ's variables, and from the files that they name. */
+export const readRabbitMqVariables: ForeignReader = (environment, given) => {
   const warnings: string[] = [];
   const warn = (text: string): void => void warnings.push(text);
-  const entries = [...readConfigFiles(environment, warn), ...entriesOf(environment)];
-  const values = new Map<string, ForeignValue>();
+  const entries = new Entries(
+    [...readConfigFiles(environment, warn), ...entriesOf(environment)],
+    environment,
+    warn,
+  );
+  const { values } = entries;
   const mqtt = readPlugins(environment, warn).find(({ name }) => MQTT_PLUGINS.includes(name));
   if (mqtt !== undefined)
     values.set(MQTT_EXCHANGE, { key: MQTT_EXCHANGE, variable: mqtt.variable, value: 'amq.topic' });
-  for (const { name, value, origin } of entries) {
-    if (name === 'definitions.https.url')
-      warnings.push(
-        `${origin}: ${name} is ignored, because Polymq downloads no definitions. Set CONNECTORS_AMQP_DEFINITIONS to a file`,
-      );
-    const key = KEYS.get(name) ?? (mqtt && MQTT_KEYS.get(name));
+  for (const entry of entries.rest) {
+    const { name, value } = entry;
+    const key = KEYS.get(name.replace(/^(listeners\.tcp)\.\w+$/, '$1.default')) ?? MQTT_KEYS.get(name);
     if (key === undefined) continue;
-    const variable = origin in environment ? origin : `RABBITMQ_CONFIG_FILE (${name} in ${origin})`;
+    entries.markTaken(entry);
+    if (mqtt === undefined && MQTT_KEYS.has(name)) continue;
     // A listener may have an address before its port.
-    values.set(key, { key, variable, value: key === PORT ? value.replace(/^[^/]*:/, '') : value });
+    entries.set(key, entry, key === PORT ? value.replace(/^[^/]*:/, '') : value);
   }
   const definitions = values.get(DEFINITIONS);
   const path = String(definitions?.value);
-  if (definitions !== undefined && !existsSync(path)) {
-    values.delete(DEFINITIONS);
-    warnings.push(`${definitions.variable}: no definitions are loaded, because ${path} does not exist`);
-  }
+  const isMissing = definitions !== undefined && !existsSync(path);
+  if (isMissing) values.delete(DEFINITIONS);
+  readGuards(entries, given);
+  warnOfUnused(entries);
+  if (isMissing) warn(`${definitions.variable}: no definitions are loaded, because ${path} does not exist`);
   return { values: [...values.values()], warnings };
 };
 

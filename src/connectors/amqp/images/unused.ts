@@ -1,0 +1,27 @@
+import type { Entries } from './entries.js';
+
+const anyOf = (...patterns: readonly string[]): RegExp => new RegExp(`^(${patterns.join('|')})(\\.|$)`);
+
+/** These make no difference to a client of a single node. */
+const HARMLESS = anyOf(
+  // The log, metrics and tuning
+  'log|prometheus|collect_statistics\\w*|management\\.(rates_mode|sample_retention_policies|http_log_dir)|management_agent',
+  'tcp_listen_options|num_acceptors|delegate_count|hipe_compile|background_gc_\\w+|queue_index_\\w+|raft|mnesia_\\w+',
+  // The cluster
+  'cluster_\\w+|queue_(master|leader)_locator|distribution|net_ticktime',
+  // How the definitions are found
+  'definitions\\.(import_backend|skip_if_unchanged|hashing)',
+  // The dev profile lets `guest` in from anywhere, and every user has full permissions.
+  'loopback_users|default_permissions|default_user_tags',
+);
+
+/** Warns of each remaining setting that would change what RabbitMQ does. */
+export function warnOfUnused(entries: Entries): void {
+  for (const entry of entries.rest.filter(({ name }) => !HARMLESS.test(name)))
+    entries.warn(
+      entry,
+      entry.name === 'definitions.https.url'
+        ? 'is ignored, because Polymq downloads no definitions. Set CONNECTORS_AMQP_DEFINITIONS to a file'
+        : 'has no effect, because Polymq does not read this setting',
+    );
+}
