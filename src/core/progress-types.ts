@@ -59,6 +59,8 @@ export interface QueueSample {
   readonly renewed: number;
   /** A copy, which later drops do not change. Undefined until the first drop. */
   readonly dropped: ReadonlyMap<DropReason, number> | undefined;
+  /** The last message that a length limit has kept out. Each refusal makes a new object. */
+  readonly lastRefusal: { readonly sender: string } | undefined;
   /** A consumer is registered, or a receive waits. */
   readonly hasReceivers: boolean;
   readonly lastReceiveAt: number;

@@ -17,6 +17,7 @@ import {
   type RouteRecord,
 } from './routes/records.js';
 import { STORAGE_QUOTAS } from './services.js';
+import type { Setbacks } from '../core/ports/setbacks.js';
 
 /** How often a node asks each other one for its tallies. */
 const POLL_MS = 500;
@@ -51,6 +52,7 @@ interface Parts {
     correct(pattern: string): string;
   };
   readonly log: Log;
+  readonly setbacks: Setbacks;
 }
 
 /** Builds a node's storage quotas from the configuration, and tells them what the registry and the other nodes know. */
@@ -66,7 +68,7 @@ export class StorageQuotaHost {
   #timer: Timer | undefined;
 
   /** Throws if a pattern would never match. */
-  constructor(config: QuotasConfig['storage'], { prefixes, spellings, log }: Parts) {
+  constructor(config: QuotasConfig['storage'], { prefixes, spellings, log, setbacks }: Parts) {
     this.#prefixes = prefixes;
     const all = config.map(({ name, channels, bytes }) => {
       const patterns = channels.map((pattern) => {
@@ -82,7 +84,10 @@ export class StorageQuotaHost {
       namesOf: (channel) =>
         prefixes.find(({ prefix }) => channel.startsWith(prefix))?.quotaNamesOf?.(channel) ?? [channel],
       baseOf: (channel) => this.#broker?.baseOf(channel) ?? channel,
-      onRefusal: (quota, channel) => this.#logRefusal(log, quota, channel),
+      onRefusal: (quota, channel) => {
+        setbacks.fullQuotas.note(quota, channel);
+        this.#logRefusal(log, quota, channel);
+      },
     });
   }
 

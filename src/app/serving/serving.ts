@@ -159,7 +159,7 @@ export class Serving {
     const { config, clock, log } = this.#parts;
     if (config.quotas.storage.length > 0) {
       const loaded = await import('../../ops/storage-quota-host.js');
-      const parts = { prefixes: CHANNELS, spellings: this.#credentials, log };
+      const parts = { prefixes: CHANNELS, spellings: this.#credentials, log, setbacks: this.events.setbacks };
       this.#storage = new loaded.StorageQuotaHost(config.quotas.storage, parts);
     }
     const security = await openSecurity({

@@ -4,6 +4,8 @@ import type { ChannelName } from '../channel-name.js';
 /** Most different setbacks of one sort between two samples. Further ones are not noted. */
 const RECENT_SETBACKS_MAX = 1_000;
 
+const TEXT_CHARS_MAX = 200;
+
 /** Where something has gone wrong. Whoever is told of it must be allowed to read `channel`. */
 export interface Place {
   readonly kind: 'queue' | 'log' | 'events' | 'commands' | 'queries';
@@ -71,6 +73,13 @@ export class Setbacks {
   /** Setbacks with one key are those of one client, or of one member. */
   readonly clients = new Recent<ClientFailure>();
   readonly members = new Recent<MemberFailure>();
+  /** By the name of a storage quota: a channel for which it has refused a message. */
+  readonly fullQuotas = new Recent<ChannelName>();
   /** The running delivery loops. */
   readonly senders = new Set<{ failingTargets(): Iterable<FailingTarget> }>();
+}
+
+/** Cuts a text that a client has chosen. A slice alone would keep its whole request in memory. */
+export function shortCopy(text: string): string {
+  return Buffer.from(text.slice(0, TEXT_CHARS_MAX)).toString();
 }

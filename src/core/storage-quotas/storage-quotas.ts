@@ -13,7 +13,7 @@ interface Parts {
   namesOf(channel: string): readonly string[];
   /** The real queue or log behind an alias or a message group. */
   baseOf(channel: ChannelName): ChannelName;
-  onRefusal(quota: string, channel: string): void;
+  onRefusal(quota: string, channel: ChannelName): void;
 }
 
 /** A node's storage quotas, which its partitions and connectors share (ADR-0079). */

@@ -14,7 +14,7 @@ import type { NodeJudge, PartitionJudge, QueueJudge, SubscriberJudge } from './j
 import { RebalancingGroups } from './judges/rebalancing-groups.js';
 import { ReconnectingClients } from './judges/reconnecting-clients.js';
 import { RedeliveryLoop } from './judges/redelivery-loop.js';
-import { RefusedSenders } from './judges/refused-senders.js';
+import { FullQueue, RefusedSenders } from './judges/refused-senders.js';
 import { StalledConsumers } from './judges/stalled-consumers.js';
 import { StalledSubscriber } from './judges/stalled-subscriber.js';
 import { formatSpan, messages } from './words.js';
@@ -80,6 +80,8 @@ const REFUSAL_ADVICE = {
   'quota-slows': RAISE_QUOTA,
   'quota-refuses': RAISE_QUOTA,
   alarm: 'Drain or purge the longest queues, or give the broker more disk or memory.',
+  'storage-quota': "Consume or purge the longest of the quota's channels, or raise the quota in QUOTAS_STORAGE.",
+  'queue-full': 'Add consumers or make them faster, purge the queue, or raise its length limit.',
 };
 
 const CHECK_LOGIN = "Correct that client's credentials, or stop it.";
@@ -169,13 +171,16 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
     }),
   },
   'senders-refused': {
-    ofNode: RefusedSenders,
-    sentence({ cause, user, detail }, { lasted }) {
+    ofQueue: FullQueue,
+ ofNode: RefusedSenders,
+ sentence({ cause, user, detail, channel }, { lasted }) {
       const what = {
         right: `sends to '${detail}' have been refused for lack of the right to write, last those of '${user}'`,
         'quota-slows': `the user '${user}' has been slowed by the quota of ${detail}`,
         'quota-refuses': `the user '${user}' has been refused by the quota of ${detail}`,
         alarm: `a resource alarm has refused or held all senders: ${detail}`,
+        'storage-quota': `the storage quota '${detail}' has been used up and has refused messages${channel === undefined ? '' : `, such as those for '${channel}'`}`,
+        'queue-full': `it has been full and has refused new messages${user === '' ? '' : `, last those of '${user}'`}`,
       };
       return `For ${lasted}, ${what[cause]}.`;
     },

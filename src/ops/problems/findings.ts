@@ -30,6 +30,13 @@ export interface Forecast {
   readonly inMs: number;
 }
 
+/** `user` is empty for a storage quota, which refuses everybody, and `detail` is its name. A full queue has no `detail`. */
+export interface RefusalFacts extends Omit<Refusal, 'cause'> {
+  readonly cause: Refusal['cause'] | 'storage-quota' | 'queue-full';
+  /** A channel that a storage quota has kept a message from. */
+  readonly channel?: ChannelName | undefined;
+}
+
 /** The facts of each problem that is judged by progress. */
 export interface FactsByCode {
   /** `held`: it keeps its deliveries. `failing`: it takes them, and they come back. `unread`: it has stopped reading a log. */
@@ -55,7 +62,7 @@ export interface FactsByCode {
     readonly reason: DropReason;
     readonly count: number;
   };
-  'senders-refused': BaseFacts & Refusal;
+  'senders-refused': BaseFacts & RefusalFacts;
   'delivery-failing': BacklogFacts & { readonly target: string; readonly error: string };
   'group-rebalancing': BaseFacts & Pick<MemberFailure, 'host' | 'reason'>;
   'client-reconnecting': BaseFacts & ClientFailure;

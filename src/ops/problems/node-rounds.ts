@@ -1,16 +1,17 @@
 import { ADMINISTRATION } from '../../core/access/resource.js';
 import type { Broker } from '../../core/broker-api.js';
+import type { ChannelName } from '../../core/channel-name.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
 import type { Place } from '../../core/ports/setbacks.js';
 import type { Refusal } from '../security/recent-refusals.js';
 import { WATCHED, WATCHED_CODES } from './codes.js';
-import { BROKER_KEY, CHANNEL_KEY, readerKey, type Finding, type Findings } from './findings.js';
-import type { NodeMoment } from './judges/judge.js';
+import { BROKER_KEY, CHANNEL_KEY, readerKey, type Finding, type Findings, type RefusalFacts } from './findings.js';
+import type { NodeMoment, Placed } from './judges/judge.js';
 import { worstOf, type Rounds } from './rounds.js';
 
 export interface NodeRoundParts {
   readonly events: MessageEvents;
-  readonly broker: Pick<Broker, 'queueStats'>;
+  readonly broker: Pick<Broker, 'queueStats' | 'logStats' | 'baseOf'>;
   readonly takeRefusals: () => Refusal[];
   /** Why a partition that this node leads refuses all sends. */
   readonly resourceAlarm: () => string | undefined;
@@ -49,7 +50,10 @@ export class NodeRounds implements Rounds {
     if (alarm !== undefined) refusals.unshift({ cause: 'alarm', user: '', detail: alarm });
     return {
       now,
-      refusals,
+      refusals: [
+        ...refusals.map((facts) => ({ place: undefined, facts })),
+        ...Array.from(events.setbacks.fullQuotas.take(), ([quota, channel]) => this.#quotaRefusal(quota, channel)),
+      ],
       clientFailures: events.setbacks.clients.take(),
       memberFailures: events.setbacks.members.take(),
       failingTargets: [...events.setbacks.senders].flatMap((sender) => [...sender.failingTargets()]),
@@ -57,6 +61,17 @@ export class NodeRounds implements Rounds {
         const { ready = 0, delayed = 0, inFlight = 0 } = broker.queueStats(queue) ?? {};
         return ready + delayed + inFlight;
       },
+    };
+  }
+
+  #quotaRefusal(quota: string, target: ChannelName): Placed<RefusalFacts> {
+    const { broker, events } = this.#parts;
+    const base = broker.baseOf(target);
+    const channel = events.placeNamed(base)?.resource;
+    const kind = broker.logStats(base) === undefined ? 'queue' : 'log';
+    return {
+      place: channel === undefined ? undefined : { kind, channel },
+      facts: { cause: 'storage-quota', user: '', detail: quota, channel },
     };
   }
 }

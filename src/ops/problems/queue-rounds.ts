@@ -111,9 +111,9 @@ function isExplained({ facts }: Finding, all: readonly Finding[]): boolean {
   );
 }
 
-/** There is nothing to judge in a queue without messages that has never dropped one. */
-function isQuiet({ ready, inFlight, dropped }: QueueSample): boolean {
-  return ready + inFlight === 0 && dropped === undefined;
+/** There is nothing to judge in a queue without messages that has never dropped or refused one. */
+function isQuiet({ ready, inFlight, dropped, lastRefusal }: QueueSample): boolean {
+  return ready + inFlight === 0 && dropped === undefined && lastRefusal === undefined;
 }
 
 function newJudges(): NonNullable<QueueRecord['judges']> {

@@ -1,5 +1,6 @@
 import { inSlices } from '../../base/slices.js';
 import { isAdministrator } from '../../connectors/kit/access/administrator.js';
+import { isInternalSubscriptionName } from '../../core/channel-name.js';
 import type { Json } from '../api/responses/json.js';
 import { STANDING, type StandingCode } from '../problems/codes.js';
 import { describeFinding } from '../problems/describe.js';
@@ -200,6 +201,16 @@ export class Problems {
 /** The subject of the resource that a finding's source names, if the graph has a node for it. */
 function subjectOfSource({ manager, parts }: ResourceView, { source: { kind, channel } }: Finding): string {
   const resource = kind === 'queue' || kind === 'log' ? manager.find(channel) : undefined;
+  // No connector finds a plain queue or log, which has no prefix.
+  if (
+    !manager.prefixes.some(({ prefix }) => channel.startsWith(prefix)) &&
+    !isInternalSubscriptionName(channel)
+  ) {
+    if (kind === 'queue' && parts.broker.queueStats(channel) !== undefined)
+      return queueKey(parts.broker.baseOf(channel));
+    if (kind === 'log' && parts.broker.logStats(channel) !== undefined)
+      return logKey(parts.broker.resolve(channel));
+  }
   if (resource?.usesLog === true) return logKey(parts.broker.resolve(resource.channel));
   if (resource?.role === 'queue') return queueKey(parts.broker.resolve(resource.channel));
   return resource?.role === 'topic' && resource.isImplicit !== true ? readerKey(resource) : CHANNEL_KEY;

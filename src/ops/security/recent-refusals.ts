@@ -1,7 +1,7 @@
+import { shortCopy } from '../../core/ports/setbacks.js';
+
 /** Most different refusals between two calls of `take`. Further ones are not noted. */
 const REFUSALS_MAX = 1_000;
-/** A client chooses its own name and that of the channel, so both are cut. */
-const REFUSAL_CHARS_MAX = 200;
 
 export interface Refusal {
   readonly cause: 'right' | 'quota-slows' | 'quota-refuses' | 'alarm';
@@ -26,9 +26,4 @@ export class RecentRefusals {
     this.#byKey = new Map();
     return refusals;
   }
-}
-
-/** A slice alone would keep its whole request in memory. */
-function shortCopy(text: string): string {
-  return Buffer.from(text.slice(0, REFUSAL_CHARS_MAX)).toString();
 }

@@ -12,7 +12,7 @@ const CLASSIC = { ...WHO, protocolType: 'consumer', protocols, version: 3, sessi
 class World extends GroupWorld {
   readonly #rounds = new NodeRounds({
     events: this.events,
-    broker: { queueStats: () => undefined },
+    broker: { queueStats: () => undefined, logStats: () => undefined, baseOf: (name) => name },
     takeRefusals: () => [],
     resourceAlarm: () => undefined,
   });

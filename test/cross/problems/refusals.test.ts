@@ -1,7 +1,10 @@
 // The refusals that are the same in every protocol. Those for a right are among the incidents.
 import { describe, expect, it } from 'vitest';
+import { amqp } from '../../rig/clients/amqp.js';
+import { native } from '../../rig/clients/native.js';
 import { sqs } from '../../rig/clients/sqs.js';
 import { runCli } from '../../support/broker/cli.js';
+import { AdminApi } from '../../support/clients/admin-api.js';
 import { bodies, useScenes } from './scene.js';
 
 describe('a quota', () => {
@@ -34,5 +37,40 @@ describe('a resource alarm', () => {
       { code: 'senders-refused', message: expect.stringContaining('alarm') },
     ]);
     expect((await runCli(scene.server, ['topology'])).out).toMatch(/^! For .* alarm/m);
+  });
+});
+
+describe('full queues and storage quotas', () => {
+  const rights = { Queues: true, Read: true, Write: true };
+  const all = { ...rights, EventsStore: true, Events: true, Commands: true, Queries: true };
+  const policy = [
+    { ClientID: 'admin', Channel: '.*', ...all },
+    { ClientID: 'shop', Channel: 'scene-.*', ...rights },
+    { ClientID: 'bill', Channel: 'bill-.*', ...rights },
+  ];
+  const newScene = useScenes({
+    authorization: { enable: true, policyData: JSON.stringify(policy) },
+    quotas: { storage: [{ name: 'shop', channels: ['scene-*'], bytes: 1 }] },
+  });
+
+  it('are no problem while nobody sends, or after one refusal', async () => {
+    const scene = newScene();
+    const client = await scene.connect(amqp, { user: 'admin', token: 'any' });
+    const limits = { 'x-max-length': 1, 'x-overflow': 'reject-publish' };
+    await client.channel.assertQueue(scene.name, { arguments: limits });
+    await client.send(scene.name, bodies(1));
+    await expect(client.send(scene.name, bodies(1))).rejects.toThrow();
+    expect((await scene.steps(6)).map(({ code }) => code)).not.toContain('senders-refused');
+  });
+
+  it('are shown only to those who may read the refused channel', async () => {
+    const scene = newScene();
+    const shop = new AdminApi(scene.server, 'shop');
+    const client = await scene.connect(native, { user: 'shop', token: 'any' });
+    await client.send(scene.name, bodies(1));
+    await scene.steps(4, () => expect(client.send(scene.name, bodies(1))).rejects.toThrow());
+    const listOf = async (api: AdminApi) => JSON.stringify(await api.call('GET', 'problems'));
+    expect(await listOf(shop)).toContain("storage quota 'shop'");
+    expect(await listOf(new AdminApi(scene.server, 'bill'))).not.toContain('shop');
   });
 });

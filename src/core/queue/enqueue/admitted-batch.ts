@@ -13,6 +13,7 @@ import type { Address } from './outbox-port.js';
 import { describeQueue } from './queue-memory.js';
 import type { QuotaCheck } from './quota-check.js';
 import { refusalOfOne, SendTargets } from './send-targets.js';
+import { shortCopy } from '../../ports/setbacks.js';
 
 /** Where a message is stored next: in its target, or with an `address` in the outbox for that. */
 export interface Destination {
@@ -128,7 +129,9 @@ export class AdmittedBatch {
     const { room } = this.form;
     if (room === 'without-held') return !refusesDeadLetter(this.#core, queue, message);
     const isLossless = room === 'lossless' && mayDrop?.includes(groupedQueue.base.name) !== true;
-    return (this.#rooms ??= new Rooms(this.#core)).admits(groupedQueue, message, isLossless);
+    if ((this.#rooms ??= new Rooms(this.#core)).admits(groupedQueue, message, isLossless)) return true;
+    groupedQueue.lastRefusal = { sender: shortCopy(message.clientId ?? '') };
+    return false;
   }
 }
 

@@ -34,6 +34,7 @@ export class LiveQueueSample implements QueueSample {
   readonly deadLettered: number;
   readonly renewed: number;
   readonly dropped: QueueSample['dropped'];
+  readonly lastRefusal: QueueSample['lastRefusal'];
   readonly hasReceivers: boolean;
   readonly lastReceiveAt: number;
   holdings: readonly Holding[] = NONE;
@@ -56,6 +57,7 @@ export class LiveQueueSample implements QueueSample {
     this.deadLettered = queue.deadLettered;
     this.renewed = queue.renewed;
     this.dropped = queue.dropped && new Map(queue.dropped);
+    this.lastRefusal = queue.lastRefusal;
     this.hasReceivers = queue.consumers.length + queue.waiters.size + (queue.locks?.acquirers.size ?? 0) > 0;
     this.lastReceiveAt = queue.lastReceiveAt;
     if (this.inFlight + (queue.locks?.held.size ?? 0) === 0) return;

@@ -343,6 +343,8 @@ export class GroupedQueue extends MeteredChannel {
   renewed = 0;
   /** Undefined until its first drop. */
   dropped: Map<DropReason, number> | undefined;
+  /** See `QueueSample.lastRefusal`. */
+  lastRefusal: { readonly sender: string } | undefined;
 
   constructor(
     id: number,

@@ -7,7 +7,7 @@ import {
   type SubscriberSample,
 } from '../../../core/progress-types.js';
 import type { NamedConsumer } from '../../../core/waiting-types.js';
-import type { Refusal } from '../../security/recent-refusals.js';
+import type { RefusalFacts } from '../findings.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { ClientFailure, FailingTarget, MemberFailure, Place } from '../../../core/ports/setbacks.js';
 
@@ -81,7 +81,7 @@ export interface SubscriberJudge<Facts> {
 export interface NodeMoment {
   readonly now: number;
   /** Since the sample before. */
-  readonly refusals: readonly Refusal[];
+  readonly refusals: readonly Placed<RefusalFacts>[];
   readonly clientFailures: ReadonlyMap<string, ClientFailure>;
   readonly memberFailures: ReadonlyMap<string, MemberFailure>;
   readonly failingTargets: readonly FailingTarget[];

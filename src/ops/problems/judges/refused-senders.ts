@@ -1,33 +1,63 @@
-import type { Refusal } from '../../security/recent-refusals.js';
-import type { FactsByCode } from '../findings.js';
-import { GAP_MS_MAX, PATIENCE_MS, type NodeJudge, type NodeMoment, type Placed } from './judge.js';
+import type { QueueSample } from '../../../core/progress-types.js';
+import type { FactsByCode, RefusalFacts } from '../findings.js';
+import {
+  GAP_MS_MAX,
+  PATIENCE_MS,
+  type NodeJudge,
+  type NodeMoment,
+  type Placed,
+  type QueueJudge,
+  type QueueMoment,
+} from './judge.js';
 
 type Facts = FactsByCode['senders-refused'];
 
-/** Finds the refusals that go on. One that happens once, or during a restart, is for its sender to handle. */
+/** Refusals that are at most `GAP_MS_MAX` apart. */
+interface Run {
+  readonly since: number;
+  readonly lastAt: number;
+}
+
+/** A refusal that happens once, or during a restart, is for its sender to handle. */
+function hasLasted({ since, lastAt }: Run): boolean {
+  return lastAt - since >= PATIENCE_MS;
+}
+
+/** Finds the refusals by rights, quotas and alarms that go on. */
 export class RefusedSenders implements NodeJudge<Facts> {
-  readonly #runs = new Map<
-    string,
-    { readonly refusal: Refusal; readonly since: number; readonly lastAt: number }
-  >();
+  readonly #runs = new Map<string, Run & Placed<RefusalFacts>>();
 
   judge({ now, refusals }: NodeMoment): readonly Placed<Facts>[] {
     for (const [key, { lastAt }] of this.#runs) if (now - lastAt > GAP_MS_MAX) this.#runs.delete(key);
     for (const refusal of refusals) {
-      const key = runKeyOf(refusal);
-      this.#runs.set(key, { refusal, since: this.#runs.get(key)?.since ?? now, lastAt: now });
+      const key = runKeyOf(refusal.facts);
+      this.#runs.set(key, { ...refusal, since: this.#runs.get(key)?.since ?? now, lastAt: now });
     }
     return [...this.#runs.values()]
-      .filter(
-        ({ refusal, since, lastAt }) =>
-          lastAt - since >= PATIENCE_MS && (refusal.cause !== 'alarm' || lastAt === now),
-      )
-      .map(({ refusal, since }) => ({ place: undefined, facts: { ...refusal, since } }));
+      .filter((run) => hasLasted(run) && (run.facts.cause !== 'alarm' || run.lastAt === now))
+      .map(({ place, facts, since }) => ({ place, facts: { ...facts, since } }));
   }
 }
 
 /** An alarm's reason has figures that change. Without logins, a client that reconnects may come back under another name. */
-function runKeyOf({ cause, user, detail }: Refusal): string {
+function runKeyOf({ cause, user, detail }: RefusalFacts): string {
   if (cause === 'alarm') return cause;
   return cause === 'right' ? `${cause} ${detail}` : `${cause} ${detail} ${user}`;
+}
+
+/** Finds a queue that keeps refusing messages because of its length limits. */
+export class FullQueue implements QueueJudge<Facts> {
+  #seen: QueueSample['lastRefusal'];
+  #run: Run | undefined;
+
+  judge({ now, queue: { lastRefusal, ready } }: QueueMoment): readonly Facts[] {
+    if (lastRefusal === undefined) return [];
+    if (this.#run !== undefined && now - this.#run.lastAt > GAP_MS_MAX) this.#run = undefined;
+    if (lastRefusal !== this.#seen) this.#run = { since: this.#run?.since ?? now, lastAt: now };
+    this.#seen = lastRefusal;
+    if (this.#run === undefined || !hasLasted(this.#run)) return [];
+    return [
+      { cause: 'queue-full', user: lastRefusal.sender, detail: '', since: this.#run.since, waiting: ready },
+    ];
+  }
 }
