@@ -35,6 +35,38 @@ export const DROP_REASONS = {
 
 export type DropReason = keyof typeof DROP_REASONS;
 
+/**
+ * When a drop is in the list of problems. Somebody has asked for those that never are. A time to live is meant to drop what nobody
+ * wants, so it counts only where consumers are working through a backlog.
+ */
+export const IS_PROBLEM: Readonly<Record<DropReason, 'always' | 'behind' | 'never'>> = {
+  unrouted: 'never',
+  filtered: 'never',
+  transformed: 'never',
+  duplicate: 'never',
+  aborted: 'never',
+  expired: 'behind',
+  retention: 'always',
+  'log-retention': 'never',
+  compacted: 'never',
+  overflow: 'always',
+  'queue-full': 'always',
+  rejected: 'never',
+  'delivery-limit': 'always',
+  purged: 'never',
+  deleted: 'never',
+  'inactive-subscriber': 'never',
+  'access-denied': 'never',
+  'target-missing': 'always',
+  'dead-letter-unrouted': 'always',
+  undeliverable: 'always',
+  'delivery-failed': 'always',
+  'slow-subscriber': 'always',
+  loop: 'always',
+  'not-stored': 'always',
+  damaged: 'always',
+};
+
 /** Why one message is dropped: the row of the table, and the sentence for its trace. */
 export interface Drop {
   readonly dropReason: DropReason;

@@ -45,7 +45,7 @@ export function reportDamagedPage(
   damage: DamagedBytes,
 ): void {
   core.queues.damaged += page.count;
-  core.events.countDrops('damaged', page.count);
+  core.events.countDropsIn(core.events.placeOf(log, 'log'), 'damaged', page.count);
   core.log.error(
     'Both copies of an index page are damaged, so its events are skipped. Check the disk, and restore a backup',
     {

@@ -63,7 +63,12 @@ export class FanOut {
         continue;
       }
       const base = this.#queues.channels.find(target.queue);
-      if (base === undefined) this.#core.events.countDrops('target-missing', run.end - run.first);
+      if (base === undefined)
+        this.#core.events.countDropsIn(
+          this.#core.events.placeOf(run.log, 'log'),
+          'target-missing',
+          run.end - run.first,
+        );
       const memoryRefusal = base && admitted.memoryRefusal(base.groupedQueue, 0);
       if (memoryRefusal !== undefined) throw new BrokerError('unavailable', memoryRefusal);
       const hasLimit =

@@ -1,5 +1,5 @@
 import type { BrokerError } from '../errors.js';
-import { DROP_REASONS, refusedCopyReason, type DropReason } from '../drop-reasons.js';
+import { DROP_REASONS, IS_PROBLEM, refusedCopyReason, type DropReason } from '../drop-reasons.js';
 import { isInternal, isInternalSubscriptionName, type ChannelName } from '../channel-name.js';
 import type { StoredMessage, Tags } from '../message.js';
 import type { StateQueueTest } from '../queue-stats-types.js';
@@ -253,6 +253,11 @@ export interface EventPlace {
   readonly isInternalSubscription: boolean;
 }
 
+/** False for a log, and for a queue that the broker keeps for its own deliveries. */
+export function isUsersQueue({ resource, resourceKind, view, isInternalSubscription }: EventPlace): boolean {
+  return resourceKind === undefined && !isInternalSubscription && view.transitOf?.(resource) !== 'internal';
+}
+
 /** Runs inside the broker's tick, so it must be fast and must not call the broker. */
 export type MessageObserver = (event: MessageEvent) => void;
 
@@ -296,16 +301,40 @@ export class MessageEvents {
     return this.#drops;
   }
 
-  /** Counts a discarded message and traces it. Call it whether or not events are observed: `describe` runs only if they are. */
+  /**
+   * Counts a discarded message and traces it. Call it whether or not events are observed: `describe` runs only if they are, or if the drop
+   * is a problem, whose place it gives.
+   */
   drop(reason: DropReason, describe: () => DropEvent | undefined): void {
-    this.countDrops(reason, 1);
-    const event = this.isObserved ? describe() : undefined;
-    if (event !== undefined) this.traceCountedDrop(reason, event);
+    const isProblem = this.#count(reason, 1);
+    const event = isProblem || this.isObserved ? describe() : undefined;
+    if (isProblem)
+      this.setbacks.drops.note({
+        reason,
+        count: 1,
+        place: event && { kind: event.resourceKind ?? 'queue', channel: event.resource },
+        subscriber: reason === 'slow-subscriber' ? event?.consumer : undefined,
+        detail: event?.reason,
+      });
+    if (event !== undefined && this.isObserved) this.traceCountedDrop(reason, event);
   }
 
-  /** The first half of `drop`, for messages that are traced later or in bulk. */
+  /** The first half of `drop`, for messages that are traced later or in bulk. Prefer `countDropsIn` if they may be a problem. */
   countDrops(reason: DropReason, count: number): void {
+    this.countDropsIn(undefined, reason, count);
+  }
+
+  /** A user's queue must count them too, because the search for problems finds them in its samples. */
+  countDropsIn(where: EventPlace | undefined, reason: DropReason, count: number): void {
+    if (!this.#count(reason, count) || (where !== undefined && isUsersQueue(where))) return;
+    const place = where && ({ kind: where.resourceKind ?? 'queue', channel: where.resource } as const);
+    this.setbacks.drops.note({ reason, count, place });
+  }
+
+  /** Returns whether these drops are a problem. */
+  #count(reason: DropReason, count: number): boolean {
     this.#drops.set(reason, (this.#drops.get(reason) ?? 0) + count);
+    return count > 0 && IS_PROBLEM[reason] === 'always';
   }
 
   /** Counts a copy that its sender gives up after `send` refused it. The core has traced it, and a full queue has counted it too. */

@@ -1,5 +1,6 @@
 // What goes wrong outside the queues, as the search for problems needs it. It stays on its node. See docs/adr/0106.
 import type { ChannelName } from '../channel-name.js';
+import type { DropReason } from '../drop-reasons.js';
 
 /** Most different setbacks of one sort between two samples. Further ones are not noted. */
 const RECENT_SETBACKS_MAX = 1_000;
@@ -54,6 +55,43 @@ export interface MemberFailure {
   readonly joinedAt: number;
 }
 
+/** Messages that were dropped in one place for one reason. */
+export interface NotedDrop {
+  readonly reason: DropReason;
+  readonly count: number;
+  /** Undefined where only a trace can tell. */
+  readonly place: Place | undefined;
+  /** The one that reads too slowly. */
+  readonly subscriber?: string | undefined;
+  /** What a trace would say of one of them. */
+  readonly detail?: string | undefined;
+}
+
+/** Adds up the drops since `take` was called. */
+class RecentDrops {
+  #byKey = new Map<string, Omit<NotedDrop, 'count'> & { count: number }>();
+
+  note({ reason, count, place, subscriber, detail }: NotedDrop): void {
+    const key = `${reason} ${place?.kind ?? ''} ${place?.channel ?? ''}`;
+    const known = this.#byKey.get(key);
+    if (known !== undefined) known.count += count;
+    else if (this.#byKey.size < RECENT_SETBACKS_MAX)
+      this.#byKey.set(key, {
+        reason,
+        count,
+        place,
+        subscriber: subscriber && shortCopy(subscriber),
+        detail: detail && shortCopy(detail),
+      });
+  }
+
+  take(): ReadonlyMap<string, NotedDrop> {
+    const taken = this.#byKey;
+    this.#byKey = new Map();
+    return taken;
+  }
+}
+
 /** The first of each sort of setbacks since `take` was called. */
 export class Recent<T> {
   #byKey = new Map<string, T>();
@@ -75,6 +113,8 @@ export class Setbacks {
   readonly members = new Recent<MemberFailure>();
   /** By the name of a storage quota: a channel for which it has refused a message. */
   readonly fullQuotas = new Recent<ChannelName>();
+  /** Those outside the users' queues, which count their own. */
+  readonly drops = new RecentDrops();
   /** The running delivery loops. */
   readonly senders = new Set<{ failingTargets(): Iterable<FailingTarget> }>();
 }

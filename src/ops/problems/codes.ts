@@ -3,7 +3,7 @@ import type { DropReason } from '../../core/drop-reasons.js';
 import type { FactsByCode, Forecast, PartitionName, WatchedCode } from './findings.js';
 import { BlockedGroups } from './judges/blocked-groups.js';
 import { BlockedPartition } from './judges/blocked-partition.js';
-import { PartitionDrops, QueueDrops, SubscriberDrops } from './judges/dropped-messages.js';
+import { OtherDrops, PartitionDrops, QueueDrops, SubscriberDrops } from './judges/dropped-messages.js';
 import { FailingDeliveries } from './judges/failing-deliveries.js';
 import {
   PartitionFallingBehind,
@@ -72,6 +72,14 @@ const DROP_ADVICE: Partial<Record<DropReason, string>> = {
   'queue-full': 'The queue is full, and refuses new messages. Add consumers, or raise its length limit.',
   'delivery-limit': "Check the consumer's log, and give the queue a dead-letter queue.",
   'dead-letter-unrouted': 'Bind a queue to its dead-letter exchange.',
+  'target-missing':
+    'Create the missing queue, bus or dead-letter topic, or correct the name that points to it.',
+  undeliverable:
+    'Correct the messages or their target, or give the subscription or rule a dead-letter queue. Tracing shows each message.',
+  'delivery-failed': 'Check the target and its log. A dead-letter queue would keep such messages.',
+  'slow-subscriber': 'Make that subscriber faster, or let it read from a queue, which keeps its messages.',
+  'not-stored': "Check the broker's log for the store's error, and let publishers wait for confirmations.",
+  damaged: "Check the disk and the broker's log, and restore the messages from a backup.",
 };
 
 const RAISE_QUOTA = "Raise the user's quota, or make its clients use less.";
@@ -80,7 +88,8 @@ const REFUSAL_ADVICE = {
   'quota-slows': RAISE_QUOTA,
   'quota-refuses': RAISE_QUOTA,
   alarm: 'Drain or purge the longest queues, or give the broker more disk or memory.',
-  'storage-quota': "Consume or purge the longest of the quota's channels, or raise the quota in QUOTAS_STORAGE.",
+  'storage-quota':
+    "Consume or purge the longest of the quota's channels, or raise the quota in QUOTAS_STORAGE.",
   'queue-full': 'Add consumers or make them faster, purge the queue, or raise its length limit.',
 };
 
@@ -159,7 +168,14 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
     ofQueue: QueueDrops,
     ofPartition: PartitionDrops,
     ofSubscriber: SubscriberDrops,
-    sentence({ place, reason, count }, { client }) {
+    ofNode: OtherDrops,
+    sentence({ place, reason, count, outside, consumer }, { client }) {
+      if (outside !== undefined) {
+        const where = outside.channel === undefined ? '' : ` at '${outside.channel}'`;
+        const whose = consumer === undefined ? '' : ` for ${client}`;
+        const why = outside.detail === undefined ? '.' : `: ${withStop(outside.detail)}`;
+        return `The broker has just dropped ${messages(count)}${whose}${where}, for the reason '${reason}'${why}`;
+      }
       if (reason !== 'log-retention')
         return `It has just dropped ${messages(count)} for the reason '${reason}'.`;
       return place === undefined
@@ -172,8 +188,8 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
   },
   'senders-refused': {
     ofQueue: FullQueue,
- ofNode: RefusedSenders,
- sentence({ cause, user, detail, channel }, { lasted }) {
+    ofNode: RefusedSenders,
+    sentence({ cause, user, detail, channel }, { lasted }) {
       const what = {
         right: `sends to '${detail}' have been refused for lack of the right to write, last those of '${user}'`,
         'quota-slows': `the user '${user}' has been slowed by the quota of ${detail}`,

@@ -57,7 +57,9 @@ export interface FactsByCode {
     readonly consumedPerMinute: number;
     readonly forecast: Forecast | undefined;
   };
-  'messages-dropped': BacklogFacts & {
+  'messages-dropped': BaseFacts & {
+    /** For a drop outside a user's queue. `channel` is absent where only a trace can tell. */
+    readonly outside?: { readonly channel: ChannelName | undefined; readonly detail: string | undefined };
     readonly place?: PartitionName | undefined;
     readonly reason: DropReason;
     readonly count: number;

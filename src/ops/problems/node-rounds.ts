@@ -5,7 +5,14 @@ import type { MessageEvents } from '../../core/ports/observer.js';
 import type { Place } from '../../core/ports/setbacks.js';
 import type { Refusal } from '../security/recent-refusals.js';
 import { WATCHED, WATCHED_CODES } from './codes.js';
-import { BROKER_KEY, CHANNEL_KEY, readerKey, type Finding, type Findings, type RefusalFacts } from './findings.js';
+import {
+  BROKER_KEY,
+  CHANNEL_KEY,
+  readerKey,
+  type Finding,
+  type Findings,
+  type RefusalFacts,
+} from './findings.js';
 import type { NodeMoment, Placed } from './judges/judge.js';
 import { worstOf, type Rounds } from './rounds.js';
 
@@ -27,6 +34,8 @@ export class NodeRounds implements Rounds {
 
   constructor(parts: NodeRoundParts) {
     this.#parts = parts;
+    // Drops from before a reset do not count.
+    parts.events.setbacks.drops.take();
   }
 
   async run(now: number): Promise<Findings> {
@@ -52,10 +61,13 @@ export class NodeRounds implements Rounds {
       now,
       refusals: [
         ...refusals.map((facts) => ({ place: undefined, facts })),
-        ...Array.from(events.setbacks.fullQuotas.take(), ([quota, channel]) => this.#quotaRefusal(quota, channel)),
+        ...Array.from(events.setbacks.fullQuotas.take(), ([quota, channel]) =>
+          this.#quotaRefusal(quota, channel),
+        ),
       ],
       clientFailures: events.setbacks.clients.take(),
       memberFailures: events.setbacks.members.take(),
+      drops: events.setbacks.drops.take(),
       failingTargets: [...events.setbacks.senders].flatMap((sender) => [...sender.failingTargets()]),
       depthOf(queue) {
         const { ready = 0, delayed = 0, inFlight = 0 } = broker.queueStats(queue) ?? {};

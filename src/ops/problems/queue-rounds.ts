@@ -1,7 +1,7 @@
 import { Slice } from '../../base/slices.js';
 import type { OpenBroker } from '../../core/broker-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
-import type { MessageEvents } from '../../core/ports/observer.js';
+import { isUsersQueue, type MessageEvents } from '../../core/ports/observer.js';
 import type { QueueSample } from '../../core/progress-types.js';
 import { WATCHED, WATCHED_CODES } from './codes.js';
 import { queueKey, type FactsByCode, type Finding, type Findings, type WatchedCode } from './findings.js';
@@ -70,10 +70,7 @@ export class QueueRounds implements Rounds {
   #newRecord(id: number | undefined, queue: QueueSample, now: number): QueueRecord {
     const { events } = this.#parts;
     const place = events.holdsState(queue) ? undefined : events.placeNamed(queue.channel);
-    const isUsers =
-      place !== undefined &&
-      !place.isInternalSubscription &&
-      place.view.transitOf?.(place.resource) !== 'internal';
+    const isUsers = place !== undefined && isUsersQueue(place);
     return {
       id,
       groupTerm: isUsers ? place.view.groupTerm : undefined,

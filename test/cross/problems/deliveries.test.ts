@@ -67,7 +67,8 @@ describe('a failing delivery', () => {
   it('is on the page of an SNS subscription', async () => {
     const scene = newScene();
     const incident = await webhook(scene);
-    const [{ related } = {}] = await scene.steps(4, incident.meanwhile);
+    const seen = await scene.steps(4, incident.meanwhile);
+    const { related } = seen.find(({ code }) => code === 'delivery-failing')!;
     expect(await scene.api.get(related!.kind, related!.id)).toMatchObject({
       problems: [{ code: 'delivery-failing' }],
     });

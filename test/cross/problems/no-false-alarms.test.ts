@@ -12,6 +12,7 @@ import { mqtt } from '../../rig/clients/mqtt.js';
 import { native } from '../../rig/clients/native.js';
 import { pubSub } from '../../rig/clients/pubsub.js';
 import { serviceBus } from '../../rig/clients/service-bus.js';
+import { sns } from '../../rig/clients/sns.js';
 import { sqs, sqsFifo } from '../../rig/clients/sqs.js';
 import { stomp } from '../../rig/clients/stomp.js';
 import { startServer } from '../../support/broker/server.js';
@@ -295,4 +296,21 @@ describe('a rolling restart of brokers', () => {
     });
     expect(seen).toEqual([]);
   });
+});
+
+it('messages that no subscriber has asked for', async () => {
+  const scene = newScene();
+  const [ofAmqp, ofMqtt, ofSns] = [
+    await scene.connect(amqp),
+    await scene.connect(mqtt),
+    await scene.connect(sns),
+  ];
+  await ofSns.create(scene.name, { filter: { kind: 'wanted' } });
+  const seen = await scene.steps(4, async () => {
+    ofAmqp.channel.publish('amq.direct', scene.name, Buffer.from('unrouted'));
+    await ofAmqp.channel.checkExchange('amq.direct');
+    await ofMqtt.send(scene.name, bodies(1));
+    await ofSns.send(scene.name, bodies(1));
+  });
+  expect(seen).toEqual([]);
 });

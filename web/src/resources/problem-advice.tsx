@@ -9,13 +9,15 @@ interface Subject {
 
 /** The pages that show more of a problem or can end it, by their titles. */
 function placesOf(
-  { code, action, connection, groupId, related, address }: Problem,
+  { code, action, connection, groupId, related, address, consumer }: Problem,
   { kind, id }: Subject,
 ): readonly (readonly [string, string])[] {
   const places: [string, string][] = [];
   if (action === 'close-connection' && connection)
     places.push(['Open the connection', linkTo('connections', connection.id)]);
   if (address) places.push(['Open its connections', linkTo('connections', '', { search: address })]);
+  if (code === 'messages-dropped' && consumer)
+    places.push(['Open its connections', linkTo('connections', '', { search: consumer })]);
   if (related) places.push(['Open the subscription', linkTo(related.kind, related.id)]);
   if (id === undefined) return places;
   if (code === 'group-blocked') places.push(['Open the group', groupsLink({ kind, id }, groupId)]);

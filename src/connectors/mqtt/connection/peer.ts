@@ -86,7 +86,7 @@ export class Peer implements Link {
   }
 
   sendDirect(copy: DirectCopy, retain: boolean, subscriptionIds: readonly number[]): Drop | undefined {
-    if (this.isCongested) return TOO_SLOW;
+    if (this.isCongested) return this.#noteTooSlow();
     if (this.#aliasesMax > 0 || subscriptionIds.length > 0)
       return this.send(copy.publishOf(retain, subscriptionIds));
     return this.#write(copy.packetOf(this.connection.version, retain), copy.message);
@@ -141,6 +141,18 @@ export class Peer implements Link {
 
   fail(error: unknown): void {
     this.connection.fail(error);
+  }
+
+  /** The publisher counts the drop, but names no subscriber. */
+  #noteTooSlow(): Drop {
+    this.connection.context.events.setbacks.drops.note({
+      reason: TOO_SLOW.dropReason,
+      count: 1,
+      place: { kind: 'queue', channel: this.session.channel },
+      subscriber: this.clientId,
+      detail: TOO_SLOW.reason,
+    });
+    return TOO_SLOW;
   }
 
   #write(packet: Buffer | undefined, { payload }: Pick<OutgoingPublish, 'payload'>): Drop | undefined {

@@ -32,7 +32,9 @@ export function reportMisses(
 ): void {
   for (const [i, { subscription, event, reason }] of misses.entries()) {
     const target = event === 'dead-lettered' ? subscription.deadLetters : subscription.channel;
-    const details = events.isObserved && i < MISSES_REPORTED_MAX ? { ...publish, reason, target } : undefined;
+    // The list of problems needs the place of an undeliverable copy.
+    const isNeeded = events.isObserved ? i < MISSES_REPORTED_MAX : event === 'undeliverable';
+    const details = isNeeded ? { ...publish, reason, target } : undefined;
     if (event !== 'filtered' && event !== 'dead-lettered') events.drop(event, () => details);
     else if (event === 'dead-lettered' && events.isObserved)
       events.report({

@@ -63,7 +63,7 @@ export async function storeDeadLetters(parts: DeadLetterParts, source: DeadLette
       });
       await transfer(parts, source, cutRuns(runs, first, made.end), made.messages);
     } else {
-      core.events.countDrops('target-missing', countOffsets(runs));
+      core.events.countDropsIn(core.events.placeOf(log, 'log'), 'target-missing', countOffsets(runs));
       source.change(runs.map(doneRun));
       source.report(() => runs.map((run) => describeDeadLetter(run, target)));
     }

@@ -175,7 +175,7 @@ export class ServedWindow implements DeadLetterSource {
       const kind = eventKindOf(ending, rules);
       const { first, end, deliveries, lease } = ending.run;
       const cause = rules.hasDeadLetters ? undefined : giveUpCauseOf(ending, rules);
-      if (cause !== undefined) events.countDrops(cause, end - first);
+      if (cause !== undefined) events.countDropsIn(events.placeOf(this.log, 'log'), cause, end - first);
       return kind === undefined ? [] : { first, end, deliveries, kind, holder: lease?.holder, cause };
     });
     this.report(() => happened);

@@ -9,9 +9,10 @@ import { BULK_EVENTS_MAX, idIn, isReporting, placeOf } from './reporting.js';
 
 /** Counts messages of a queue that are traced elsewhere. A queue that holds the broker's own state counts nothing. */
 export function countDrops(core: CoreContext, queue: Queue, reason: DropReason, count = 1): void {
-  if (!core.leadership.held || placeOf(core, queue) === undefined) return;
+  const place = placeOf(core, queue);
+  if (place === undefined || !core.leadership.held) return;
   countInQueue(queue, reason, count);
-  core.events.countDrops(reason, count);
+  core.events.countDropsIn(place, reason, count);
 }
 
 function countInQueue({ groupedQueue }: Queue, reason: DropReason, count: number): void {
@@ -29,13 +30,15 @@ export function reportDrop(
   const place = placeOf(core, queue);
   if (place === undefined || !core.leadership.held) return;
   countInQueue(queue, reason, 1);
-  core.events.drop(reason, () => ({
+  core.events.countDropsIn(place, reason, 1);
+  if (!core.events.isObserved) return;
+  core.events.traceCountedDrop(reason, {
     at: core.clock.now(),
     resource: place.resource,
     messageId: idIn(core, place, slot) ?? '',
     queueSlot: slot,
     ...describe(),
-  }));
+  });
 }
 
 /** Undefined if an acknowledgement with this report discards nothing. */

@@ -1,7 +1,11 @@
-import type { DropReason } from '../../../core/drop-reasons.js';
+import { IS_PROBLEM, type DropReason } from '../../../core/drop-reasons.js';
+import type { NotedDrop } from '../../../core/ports/setbacks.js';
 import type { FactsByCode } from '../findings.js';
 import {
   PATIENCE_MS,
+  type NodeJudge,
+  type NodeMoment,
+  type Placed,
   type PartitionJudge,
   type PartitionMoment,
   type QueueJudge,
@@ -12,37 +16,8 @@ import {
 
 type Facts = FactsByCode['messages-dropped'];
 
-/**
- * When a drop from a queue is a problem. Somebody has asked for those that never are. A time to live is meant to drop what nobody
- * wants, so it counts only where consumers are working through a backlog.
- */
-const IS_PROBLEM: Readonly<Record<DropReason, 'always' | 'behind' | 'never'>> = {
-  unrouted: 'never',
-  filtered: 'never',
-  transformed: 'never',
-  duplicate: 'never',
-  aborted: 'never',
-  expired: 'behind',
-  retention: 'always',
-  'log-retention': 'never',
-  compacted: 'never',
-  overflow: 'always',
-  'queue-full': 'always',
-  rejected: 'never',
-  'delivery-limit': 'always',
-  purged: 'never',
-  deleted: 'never',
-  'inactive-subscriber': 'never',
-  'access-denied': 'never',
-  'target-missing': 'always',
-  'dead-letter-unrouted': 'always',
-  undeliverable: 'always',
-  'delivery-failed': 'always',
-  'slow-subscriber': 'always',
-  loop: 'always',
-  'not-stored': 'always',
-  damaged: 'always',
-};
+/** Most pairs of a place and a reason outside queues that a node follows. Further ones are not reported. */
+const PLACES_MAX = 100;
 
 /** Drops that are less than `PATIENCE_MS` apart. */
 interface Run {
@@ -124,4 +99,34 @@ export class SubscriberDrops implements SubscriberJudge<Facts> {
       }
     );
   }
+}
+
+/** Finds the drops that no sample of a user's queue shows: in topics, buses, logs, live channels and the broker's own queues. */
+export class OtherDrops implements NodeJudge<Facts> {
+  readonly #runs = new Map<string, Run & { readonly drop: NotedDrop }>();
+
+  judge({ now, drops }: NodeMoment): readonly Placed<Facts>[] {
+    for (const [key, run] of this.#runs) if (extended(run, 0, now) === undefined) this.#runs.delete(key);
+    const namesSubscriber = [...drops.values()].some(({ subscriber }) => subscriber !== undefined);
+    for (const [key, drop] of drops) {
+      // MQTT notes a slow subscriber at its connection, and counts the same drop again without the name.
+      if (namesSubscriber && drop.reason === 'slow-subscriber' && drop.subscriber === undefined) continue;
+      const known = this.#runs.get(key);
+      const run = extended(known, drop.count, now);
+      if (run !== undefined && (known !== undefined || this.#runs.size < PLACES_MAX))
+        this.#runs.set(key, { ...run, drop });
+    }
+    return [...this.#runs.values()]
+      .filter(({ drop, since, lastAt }) => !mayFollowRestart(drop) || lastAt - since >= PATIENCE_MS)
+      .map(({ drop: { place, reason, subscriber, detail }, since, count }) => ({
+        place,
+        facts: { reason, count, since, consumer: subscriber, outside: { channel: place?.channel, detail } },
+      }));
+  }
+}
+
+/** A node's stop can cost unconfirmed publishes, and the live messages that were on their way to it. So these count only if they go on. */
+function mayFollowRestart({ reason, place }: NotedDrop): boolean {
+  const isLive = place !== undefined && place.kind !== 'queue' && place.kind !== 'log';
+  return reason === 'not-stored' || (reason === 'delivery-failed' && isLive);
 }

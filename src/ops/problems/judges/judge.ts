@@ -9,7 +9,13 @@ import {
 import type { NamedConsumer } from '../../../core/waiting-types.js';
 import type { RefusalFacts } from '../findings.js';
 import type { ChannelName } from '../../../core/channel-name.js';
-import type { ClientFailure, FailingTarget, MemberFailure, Place } from '../../../core/ports/setbacks.js';
+import type {
+  ClientFailure,
+  FailingTarget,
+  MemberFailure,
+  NotedDrop,
+  Place,
+} from '../../../core/ports/setbacks.js';
 
 /** No stall is reported sooner. With the time between samples, that is still less than two minutes. */
 export const PATIENCE_MS = 90_000;
@@ -84,6 +90,7 @@ export interface NodeMoment {
   readonly refusals: readonly Placed<RefusalFacts>[];
   readonly clientFailures: ReadonlyMap<string, ClientFailure>;
   readonly memberFailures: ReadonlyMap<string, MemberFailure>;
+  readonly drops: ReadonlyMap<string, NotedDrop>;
   readonly failingTargets: readonly FailingTarget[];
   /** All messages of a queue or message group; 0 if it does not exist. */
   readonly depthOf: (queue: ChannelName) => number;

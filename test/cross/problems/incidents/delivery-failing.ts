@@ -87,7 +87,9 @@ export async function webhook(scene: Scene): Promise<Incident> {
     target.url.replace('//', '//ann:secret@'),
   );
   await client.sns.confirmSubscription({ TopicArn, Token: await target.confirmationToken() });
-  return sending(target, send, failing(ORIGIN, target, 'sns-topic', OF_SUBSCRIPTION));
+  const incident = sending(target, send, failing(ORIGIN, target, 'sns-topic', OF_SUBSCRIPTION));
+  // Some messages have used up their retries meanwhile, and that drop stays in the list for a while.
+  return { ...incident, repair: () => incident.repair().then(() => scene.steps(2)) };
 }
 
 const subscribedFunction: Cause = async (scene) => {

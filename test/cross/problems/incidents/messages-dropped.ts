@@ -1,11 +1,16 @@
+import { expect, onTestFinished } from 'vitest';
 import { amqp } from '../../../rig/clients/amqp.js';
 import type { Protocol } from '../../../rig/clients/client.js';
+import { eventBridge } from '../../../rig/clients/eventbridge.js';
 import { kafka } from '../../../rig/clients/kafka.js';
 import { mqtt } from '../../../rig/clients/mqtt.js';
 import { native } from '../../../rig/clients/native.js';
 import { pubSub, subscriptionOf } from '../../../rig/clients/pubsub.js';
 import { serviceBus } from '../../../rig/clients/service-bus.js';
 import { sqs } from '../../../rig/clients/sqs.js';
+import { MqttConnection } from '../../../rig/clients/mqtt-connection.js';
+import { sns } from '../../../rig/clients/sns.js';
+import { metricsOf } from '../../../support/broker/server.js';
 import { bodies, type Scene } from '../scene.js';
 import { saying, LONG_LEASE, open, finish, type Incident, type Cause, type Row } from './incident.js';
 
@@ -72,12 +77,113 @@ const overtaken: Cause = async (scene) => {
   );
 };
 
+function at(kind: string, incident: Incident): Incident {
+  return { ...incident, expected: { ...incident.expected, resource: { kind } } };
+}
+
+const deletedQueue: Cause = async (scene) => {
+  const client = await scene.connect(sns);
+  const { TopicArn = '' } = await client.sns.createTopic({ Name: scene.name });
+  await client.sns.subscribe({ TopicArn, Protocol: 'sqs', Endpoint: TopicArn.replace(':sns:', ':sqs:') });
+  const sentence =
+    /2 messages at 'sns.scene.*', for the reason 'target-missing': the subscribed queue .* does not exist/;
+  const incident = dropping(scene, sentence, () => client.send(scene.name, bodies(2)));
+  return {
+    ...at('sns-topic', incident),
+    repair: () => client.sns.deleteTopic({ TopicArn }).then(() => scene.steps(2)),
+  };
+};
+
+const missingBus: Cause = async (scene) => {
+  const client = await scene.connect(eventBridge);
+  return dropping(scene, /1 message at '.*scene.*', .* the event bus does not exist/, () =>
+    client.put(scene.name, ['{}']),
+  );
+};
+
+const failingRule: Cause = async (scene) => {
+  const client = await scene.connect(serviceBus);
+  await client.admin.createTopic(scene.name);
+  await client.admin.createSubscription(scene.name, 'some', {
+    deadLetteringOnFilterEvaluationExceptions: false,
+    defaultRuleOptions: { name: 'ratio', filter: { sqlExpression: 'total * 2 > 1' } },
+  });
+  const incident = dropping(scene, /1 message at .* 'undeliverable': the rule 'ratio' failed/, () =>
+    client.send(scene.name, bodies(1, { attributes: { total: 'no number' } })),
+  );
+  return at('servicebus-topic', incident);
+};
+
+const givenUp: Cause = async (scene) => {
+  const { sender } = await open(scene, kafka, {});
+  const member = await scene.shareMember('worker', { 'share.delivery.count.limit': '2' });
+  const incident = dropping(
+    scene,
+    /1 message at 'kafka.scene.*', for the reason 'delivery-limit'/,
+    async () => {
+      await sender.send(scene.name, bodies(1));
+      for (let i = 0; i < 2; i++) {
+        await member.fetch();
+        await member.ack(0, 0, 'release');
+      }
+    },
+  );
+  return at('kafka-topic', incident);
+};
+
+/** Sends until the buffers of a subscriber that has stopped reading are full. */
+async function flood(scene: Scene, send: (body: Buffer) => Promise<unknown>): Promise<void> {
+  const dropped = async (): Promise<string | undefined> =>
+    /dropped_total\{reason="slow-subscriber"\} (\d+)/.exec(await metricsOf(scene.server))?.[1];
+  const before = await dropped();
+  const body = Buffer.alloc(500_000);
+  while ((await dropped()) === before) for (let i = 0; i < 10; i++) await send(body);
+}
+
+const slowDevice: Cause = async (scene) => {
+  const sender = await MqttConnection.open(scene, {});
+  const slow = await MqttConnection.open(scene, { clientId: scene.name });
+  onTestFinished(() => [sender, slow].forEach(({ lifetime }) => lifetime.cut()));
+  await slow.mqtt.subscribeAsync('readings', { qos: 0 });
+  slow.mqtt.handleMessage = () => undefined;
+  const incident = dropping(
+    scene,
+    /for consumer 'scene.*' at .* 'slow-subscriber': the client reads too slowly/,
+    () => flood(scene, (body) => sender.mqtt.publishAsync('readings', body, { qos: 1 })),
+  );
+  return { ...incident, expected: { ...incident.expected, consumer: scene.name } };
+};
+
+const slowListener: Cause = async (scene) => {
+  const [sender, slow] = [await scene.connect(native), await scene.connect(native)];
+  const Channel = scene.name;
+  const subscription = slow.native.subscribe({
+    Channel,
+    ClientID: 'ticker',
+    SubscribeTypeData: 1,
+    EventsStoreTypeData: 0,
+  });
+  await expect
+    .poll(() =>
+      sender.native.sendEvent({ Channel, Body: Buffer.from('first') }).then(() => subscription.events.length),
+    )
+    .toBeGreaterThan(0);
+  subscription.pause();
+  return dropping(scene, /for consumer 'ticker' at 'scene.*', for the reason 'slow-subscriber'/, () =>
+    flood(scene, (Body) => sender.native.sendEvent({ Channel, Body })),
+  );
+};
+
 export const MESSAGES_DROPPED: Row = {
-  native: { 'a time to live': expiring(native) },
-  aws: { 'the retention': sqsRetention },
+  native: { 'a time to live': expiring(native), 'a slow subscriber of events': slowListener },
+  aws: {
+    'the retention': sqsRetention,
+    "a topic's missing queue": deletedQueue,
+    'a missing event bus': missingBus,
+  },
   gcp: { 'the retention': pubSubRetention },
   amqp: { 'a length limit': overflowing },
-  kafka: { 'the retention': overtaken },
-  'service-bus': { 'a time to live': expiring(serviceBus) },
-  mqtt: { 'an expiry interval': expiring(mqtt) },
+  kafka: { 'the retention': overtaken, "a share group's delivery limit": givenUp },
+  'service-bus': { 'a time to live': expiring(serviceBus), "a subscription's failing rule": failingRule },
+  mqtt: { 'an expiry interval': expiring(mqtt), 'a slow subscriber at QoS 0': slowDevice },
 };
