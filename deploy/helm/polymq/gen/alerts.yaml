@@ -44,7 +44,7 @@ groups:
         annotations:
           summary: 'The broker has found the problem {{ $labels.code }}.'
           description: >-
-            Run `polymq problems`, or open the console's front page. Both name the resource, the client, and what to do.
+            Run `polymq problems`, or open the console's front page. Both name the resource, client or target, and say what to do.
 
   - name: polymq-store
     rules:
