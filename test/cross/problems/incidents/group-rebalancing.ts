@@ -53,7 +53,7 @@ export const GROUP_REBALANCING: Row = {
   kafka: {
     'a classic member keeps exceeding its poll interval': returning(classicMember(null)),
     'a member of the consumer protocol does': returning(consumerMember),
-    "a share group's member keeps joining anew": rejoining,
+    "a share group's member keeps joining again": rejoining,
     'two processes have one static id': sharingAnId,
   },
   'service-bus': NO_GROUPS,
