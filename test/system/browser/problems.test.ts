@@ -9,7 +9,7 @@ import { found, PATIENCE } from './console-fixture.js';
 const newScene = useScenes();
 
 it.skipIf(found === undefined)(
-  'the front page names three incidents, and links to their remedies',
+  'the front page, the lists and the map name incidents, and link to their remedies',
   async () => {
     const scene = newScene();
     const incidents = [];
@@ -27,7 +27,7 @@ it.skipIf(found === undefined)(
     page.setDefaultTimeout(PATIENCE.timeout);
     await page.goto(urlOf(scene.server, 'api'));
     for (const [sentence, link, target] of [
-      [/'ann' has been blocked/, 'Open the connection', /Close/],
+      [/'ann' has been blocked/, 'Open the connection', /Close connection/],
       [/'holding-app' .* holds that record/, 'Open its offsets', /Reset offsets/],
       [/keeps coming back/, 'Open its messages', /Move/],
     ] as const) {
@@ -37,5 +37,19 @@ it.skipIf(found === undefined)(
       await page.goBack();
     }
     expect(await page.getByText('No problems found').count()).toBe(0);
+    const topOf = async (selector: string) => (await page.locator(selector).first().boundingBox())!.y;
+    expect(await topOf('.problems')).toBeLessThan(await topOf('.charts'));
+
+    await page.getByRole('link', { name: 'Queues', exact: true }).click();
+    const row = page
+      .getByRole('row')
+      .filter({ has: page.getByRole('img', { name: /'ann' has been blocked/ }) });
+    await row.getByRole('link', { name: '2 blocked' }).click();
+    await page.getByRole('row', { name: /^ann 2 2 1 .* a1 / }).waitFor();
+
+    await page.goto(`${urlOf(scene.server, 'api')}/#/topology?view=map`);
+    await page.locator('.node', { hasText: '2 blocked' }).click();
+    await page.locator('.map-panel').getByRole('link', { name: 'Open the connection' }).click();
+    await page.getByRole('button', { name: 'Close connection' }).waitFor();
   },
 );

@@ -105,7 +105,7 @@ function OneConnection({ of, close }: { readonly of: Connection; readonly close:
       title={of.name ?? of.peer}
       aside={
         <button class="small" onClick={close}>
-          Close
+          Close connection
         </button>
       }
     >

@@ -1,12 +1,10 @@
-import type { HistoryPoint, Overview, ProblemList, ResourceList } from '../api/types.js';
-import { bytes, count, duration, nameOf, plural, rate } from '../lib/format.js';
-import { linkTo } from '../lib/route.js';
+import type { HistoryPoint, Overview, ResourceList } from '../api/types.js';
+import { bytes, count, duration, plural, rate } from '../lib/format.js';
 import { useApi } from '../lib/use-api.js';
 import { BlockedNote } from '../resources/groups.js';
 import { BACKLOG_COLUMNS } from '../resources/lists.js';
-import { ProblemAdvice } from '../resources/problem-advice.js';
+import { ProblemCard, useProblems } from '../resources/problem-views.js';
 import { Chart, CHARTS } from '../ui/chart.js';
-import { Icon } from '../ui/icon.js';
 import { Card, Facts, PageHeader } from '../ui/layout.js';
 import { Await } from '../ui/states.js';
 import { Table } from '../ui/table.js';
@@ -14,8 +12,6 @@ import { Endpoints, FirstMessage } from './endpoints.js';
 
 const EVERY_MS = 5_000;
 const QUEUES_SHOWN = 8;
-const RESOURCES_READ = 50;
-const PROBLEMS_SHOWN = 5;
 
 export function OverviewPage({ overview }: { readonly overview: Overview }) {
   const points = useApi<{ points: readonly HistoryPoint[] }>('history', EVERY_MS).data?.points ?? [];
@@ -23,6 +19,9 @@ export function OverviewPage({ overview }: { readonly overview: Overview }) {
     `resources?role=queue,reader&nested=false&sort=backlog&order=desc&max=${QUEUES_SHOWN}`,
     EVERY_MS,
   );
+  const found = useProblems();
+  // Only the problems that are judged by progress have a start. They are incidents, which come before the charts.
+  const hasIncident = found.data?.problems.some(({ since }) => since !== undefined) === true;
   const { messages, connections, cluster, store } = overview;
   const latest = points.at(-1);
   const about = [
@@ -56,6 +55,7 @@ export function OverviewPage({ overview }: { readonly overview: Overview }) {
           ],
         ]}
       />
+      {hasIncident && <ProblemCard found={found} />}
       <div class="charts">
         <Chart type={CHARTS.allRates} points={points} />
         <Chart type={CHARTS.depth} points={points} />
@@ -66,7 +66,7 @@ export function OverviewPage({ overview }: { readonly overview: Overview }) {
           <Await of={largest}>{({ resources }) => <Backlogs resources={resources} />}</Await>
         </Card>
         <div class="stack">
-          <Problems />
+          {!hasIncident && <ProblemCard found={found} />}
           <Endpoints />
         </div>
       </div>
@@ -86,58 +86,5 @@ function Backlogs({ resources }: Pick<ResourceList, 'resources'>) {
       rows={rows}
       keyOf={({ kind, id }) => kind + id}
     />
-  );
-}
-
-function Problems() {
-  const found = useApi<ProblemList>(`problems?max=${RESOURCES_READ}`, EVERY_MS);
-  return (
-    <Card title="Needs attention" aside={<a href="#/topology">Topology</a>}>
-      <Await of={found}>
-        {({ problems, truncated, isComplete }) => (
-          <ul class="problems">
-            {problems.length === 0 && isComplete && (
-              <li class="good">
-                <Icon name="check" /> No problems found.
-              </li>
-            )}
-            {problems.slice(0, PROBLEMS_SHOWN).map((problem, index) => (
-              <ProblemItem key={index} problem={problem} />
-            ))}
-            {problems.length > PROBLEMS_SHOWN && (
-              <li>
-                <a href="#/topology?view=list">
-                  {truncated && 'At least '}
-                  {plural(problems.length - PROBLEMS_SHOWN, 'more problem')}
-                </a>
-              </li>
-            )}
-            {!isComplete && (
-              <li>
-                <Icon name="warning" /> A node has not answered, or runs an earlier release. Its problems are
-                missing.
-              </li>
-            )}
-          </ul>
-        )}
-      </Await>
-    </Card>
-  );
-}
-
-function ProblemItem({ problem }: { readonly problem: ProblemList['problems'][number] }) {
-  const { resource, message } = problem;
-  const link = resource.id === undefined ? undefined : linkTo(resource.kind, resource.id);
-  return (
-    <li>
-      <Icon name="warning" />
-      <div>
-        {link === undefined ? <b>{nameOf(resource)}</b> : <a href={link}>{nameOf(resource)}</a>}
-        <p class="muted">{message}</p>
-        <p class="muted">
-          <ProblemAdvice problem={problem} resource={resource} />
-        </p>
-      </div>
-    </li>
   );
 }

@@ -70,7 +70,11 @@ function showHolder({ held, lock }: MessageGroup) {
 function columnsOf(kind: string, term: string): readonly Column<MessageGroup>[] {
   const titles = stateTitlesOf(kind);
   return [
-    { title: term.charAt(0).toUpperCase() + term.slice(1), look: 'main', show: ({ id }) => id || '(empty)' },
+    {
+      title: term.charAt(0).toUpperCase() + term.slice(1),
+      look: 'main narrow',
+      show: ({ id }) => id || '(empty)',
+    },
     countColumn(titles.ready, 'ready'),
     countColumn('Of them blocked', 'blocked'),
     countColumn(titles.inFlight, 'inFlight'),

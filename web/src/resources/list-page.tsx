@@ -13,6 +13,7 @@ import { Await, Empty } from '../ui/states.js';
 import { offsetOf, PAGE_SIZE, Pager, Table } from '../ui/table.js';
 import { CreateDialog } from './form-dialogs.js';
 import { LISTS, tabsOf, type List } from './lists.js';
+import { useProblems, withProblemSigns } from './problem-views.js';
 import { TreeTable } from './tree-table.js';
 
 function totalOf(kinds: readonly string[], counts: ResourceList['counts']): number {
@@ -104,7 +105,8 @@ function Rows(props: {
 }) {
   const { list, kind, rows, sorting } = props;
   const tree = presentationOf(kind)?.tree;
-  const common = { label: list.title, columns: list.columns, rows };
+  const columns = withProblemSigns(list.columns, useProblems().data?.problems ?? []);
+  const common = { label: list.title, columns, rows };
   return tree ? (
     <TreeTable {...common} tree={tree} />
   ) : (

@@ -15,13 +15,13 @@ import { ResetDialog } from '../partitions/reset-dialog.js';
 import { RecentEvents } from '../trace/trace-page.js';
 import { Icon } from '../ui/icon.js';
 import { Card, PageHeader, Tabs, TypeMark } from '../ui/layout.js';
-import { Alert, Await } from '../ui/states.js';
+import { Await } from '../ui/states.js';
 import { DeleteDialog, MoveDialog, PauseDialog, PurgeDialog } from './action-dialogs.js';
 import { Details } from './details.js';
 import { CreateDialog, EditDialog } from './form-dialogs.js';
 import { Groups } from './groups.js';
 import { listOf } from './lists.js';
-import { ProblemAdvice } from './problem-advice.js';
+import { ProblemAlerts } from './problem-views.js';
 
 const ACTIONS = [
   { action: 'pause', title: 'Pause', Dialog: PauseDialog },
@@ -88,11 +88,7 @@ export function ResourcePage(props: {
                 </a>
               )}
             </PageHeader>
-            {resource.problems.map((problem, index) => (
-              <Alert key={index}>
-                {problem.message} <ProblemAdvice problem={problem} resource={resource} />
-              </Alert>
-            ))}
+            <ProblemAlerts problems={resource.problems} resource={resource} />
             <Views resource={resource} fields={kind.fields} params={params} revision={revision} />
             {opened && <opened.Dialog kind={kind} resource={resource} close={close} />}
             {params['action'] === 'send' && <SendDialog resource={resource} close={close} />}

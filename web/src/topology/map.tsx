@@ -3,6 +3,7 @@ import type { TopologyEdge, TopologyNode } from '../api/types.js';
 import { age, count, nameOf, rate, shorten, typeOf } from '../lib/format.js';
 import { colorStyle, presentationOf } from '../lib/protocols.js';
 import { linkWith } from '../lib/route.js';
+import { ProblemAlerts } from '../resources/problem-views.js';
 import { Icon } from '../ui/icon.js';
 import { Facts, TypeMark } from '../ui/layout.js';
 import { Alert, Loading } from '../ui/states.js';
@@ -183,7 +184,8 @@ function Edge(props: {
 }
 
 function shortNameOf(node: TopologyNode): string {
-  const hidden = presentationOf(node.kind)?.hiddenOnMap;
+  // The end of a URL tells endpoints apart, and would be cut off.
+  const hidden = node.role === 'endpoint' ? '^https?://' : presentationOf(node.kind)?.hiddenOnMap;
   return hidden === undefined ? nameOf(node) : nameOf(node).replace(new RegExp(hidden, 'g'), '');
 }
 
@@ -236,7 +238,7 @@ function Node(props: {
 }
 
 function NodePanel({ node, close }: { readonly node: TopologyNode; readonly close: () => void }) {
-  const { ready, inFlight, delayed, lag, consumers, oldestAgeMs, inRate, outRate } = node.stats;
+  const { ready, blocked, inFlight, delayed, lag, consumers, oldestAgeMs, inRate, outRate } = node.stats;
   const known = (value: number | undefined, format: (value: number) => string): string =>
     value === undefined ? '' : format(value);
   return (
@@ -249,13 +251,15 @@ function NodePanel({ node, close }: { readonly node: TopologyNode; readonly clos
           <Icon name="close" />
         </button>
       </div>
-      {node.problems.map(({ message }, index) => (
-        <Alert key={index}>{message}</Alert>
-      ))}
+      <ProblemAlerts
+        problems={node.problems}
+        resource={{ kind: node.kind, id: node.missing ? undefined : node.resourceId }}
+      />
       <Facts
         entries={[
           ['Type', <TypeMark of={node} />],
           ['Ready', known(ready, count)],
+          ['Of them blocked', known(blocked, count)],
           ['In flight', known(inFlight, count)],
           ['Delayed', known(delayed, count)],
           ['Lag', known(lag, count)],

@@ -1,6 +1,7 @@
 import type { Topology, TopologyEdge, TopologyNode } from '../api/types.js';
 import { count, nameOf, rate } from '../lib/format.js';
 import { linkTo } from '../lib/route.js';
+import { BlockedNote, groupsLink } from '../resources/groups.js';
 import { TypeMark } from '../ui/layout.js';
 import { Figure, PAGE_SIZE, Pager, Table, type Column } from '../ui/table.js';
 import { edgesBySource, flowOf, labelOf } from './graph.js';
@@ -45,7 +46,16 @@ export function NodeList({
       ),
     },
     { title: 'Type', show: (row) => <TypeMark of={row} /> },
-    { title: 'Ready', look: 'number', show: ({ stats }) => <Figure text={count(stats.ready)} /> },
+    {
+      title: 'Backlog',
+      look: 'number',
+      show: ({ kind, resourceId: id = '', stats }) => (
+        <>
+          <Figure text={count(stats.ready ?? stats.lag)} />
+          <BlockedNote blocked={stats.blocked} href={groupsLink({ kind, id })} />
+        </>
+      ),
+    },
     { title: 'In', look: 'number', show: ({ stats }) => <Figure text={rate(stats.inRate)} /> },
     { title: 'Sends to', look: 'text', show: ({ id }) => outgoing.get(id)?.map(target) },
   ];

@@ -9,8 +9,8 @@ export interface Column<Row> {
   readonly show: (row: Row) => ComponentChildren;
   /** Replaces the title in the header. */
   readonly header?: ComponentChildren;
-  /** `main` takes the free width. On a phone, it gets a line of its own and `minor` is hidden. */
-  readonly look?: 'main' | 'text' | 'number' | 'control' | 'number minor' | 'minor';
+  /** `main` takes the free width, or with `narrow` leaves it to the text columns. On a phone, it gets a line of its own and `minor` is hidden. */
+  readonly look?: 'main' | 'main narrow' | 'text' | 'number' | 'control' | 'number minor' | 'minor';
   /** The API's name for sorting by this column. */
   readonly sort?: string;
 }
