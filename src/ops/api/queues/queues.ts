@@ -270,7 +270,7 @@ function resourcesOf({ clients, source }: Context, request: FastifyRequest): Pro
 }
 
 function publicStats(stats: QueueStats): QueueStats {
-  return { ...stats, load: undefined };
+  return { ...stats, load: undefined, movedIn: undefined };
 }
 
 function deliveryJson(delivery: Delivery): Json<'QueuedMessages'>['messages'][number] {
