@@ -17,6 +17,7 @@ const GROUPS = {
     limits: 'scripts/write-limits-page.ts',
     checks: 'test/interop/test-kit/resources/write-table.ts',
     kafka: 'scripts/generate-kafka.ts',
+    aws: 'scripts/generate-aws-models.ts',
     crc: 'scripts/write-crc-module.ts',
     pubsub: 'scripts/generate-pubsub-protos.ts',
     native: 'scripts/write-native-descriptors.ts',

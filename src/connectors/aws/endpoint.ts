@@ -32,6 +32,8 @@ import {
   type RequestContext,
 } from './requests/protocols/protocol-request.js';
 import { FormRequest, replyQueryError } from './requests/protocols/query.js';
+import { MODEL_POINTS } from './models/strict-points.js';
+import { ModelCheckedCalls } from './requests/model-checked-calls.js';
 import type { EndpointContext } from './requests/context.js';
 import { QuotaExceeded, type Quotas } from '../kit/quotas/quota.js';
 import type { Call } from './shared/calls/operation.js';
@@ -74,7 +76,8 @@ export class AwsEndpoint implements CallHost {
     this.#services = services;
     this.place = place;
     this.#signers = new Signers(services);
-    this.#calls = new Calls(this, services, this.#signers);
+    const isChecked = services.strict.enforces(MODEL_POINTS['aws-request-model']);
+    this.#calls = new (isChecked ? ModelCheckedCalls : Calls)(this, services, this.#signers);
     this.#requestIdPrefix = services.ids.uuid().slice(0, -REQUEST_COUNT_DIGITS);
   }
 

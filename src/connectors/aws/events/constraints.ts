@@ -1,22 +1,24 @@
+import { ArnShape, RuleDescriptionShape, RuleNameShape } from '../models/gen/events.js';
+import type { ModelShape } from '../models/shape.js';
+import {
+  checkBounds,
+  checkText,
+  describeSize,
+  describeViolation,
+  MISSING,
+  placeOf,
+  summarizeViolations,
+  type BrokenRule,
+} from '../models/violations.js';
 import { optionalInteger, optionalText, type Input } from '../shared/calls/input.js';
 import { invalid } from '../shared/events-errors.js';
 
-/** Characters of a value that an error repeats. */
-const SHOWN_CHARS_MAX = 300;
+type Rules = Omit<ModelShape, 'type'>;
 
-interface TextRules {
-  readonly min?: number;
-  readonly max: number;
-  /** A regular expression for the whole text, as AWS's errors quote it. */
-  readonly pattern?: string;
-  readonly oneOf?: readonly string[];
-  /** Errors do not repeat the value. */
-  readonly isSecret?: boolean;
-}
-
-export const NAME: TextRules = { min: 1, max: 64, pattern: '[\\.\\-_A-Za-z0-9]+' };
-export const ARN: TextRules = { min: 1, max: 1600 };
-export const DESCRIPTION: TextRules = { max: 512 };
+/** All names, ARNs and descriptions are read by these shapes. What their own shapes add is left to the point `aws-request-model`. */
+export const NAME = RuleNameShape;
+export const ARN = ArnShape;
+export const DESCRIPTION = RuleDescriptionShape;
 
 /** Reads parameters by the constraints of AWS's service model, and collects the violations. */
 export class Constraints {
@@ -35,53 +37,38 @@ export class Constraints {
     return new Constraints(input, `${this.#prefix}${place}.`, this.#violations);
   }
 
-  optional(name: string, { min = 0, max, pattern, oneOf, isSecret }: TextRules): string | undefined {
+  optional(name: string, rules: Rules): string | undefined {
     const value = optionalText(this.#input, name);
-    if (value === undefined) return undefined;
-    const violate = (rule: string): void => this.violate(name, isSecret === true ? '****' : value, rule);
-    if (pattern !== undefined && !new RegExp(`^(?:${pattern})$`).test(value.slice(0, max + 1)))
-      violate(`satisfy regular expression pattern: ${pattern}`);
-    if (oneOf !== undefined && !oneOf.includes(value))
-      violate(`satisfy enum value set: [${oneOf.join(', ')}]`);
-    else if (value.length < min) violate(`have length greater than or equal to ${min}`);
-    else if (value.length > max) violate(`have length less than or equal to ${max}`);
+    if (value !== undefined)
+      this.#report(name, rules.isSecret === true ? '****' : value, checkText(value, rules));
     return value;
   }
 
-  text(name: string, rules: TextRules): string {
+  text(name: string, rules: Rules): string {
     const value = this.optional(name, rules);
-    if (value === undefined) this.violate(name, undefined, 'not be null');
+    if (value === undefined) this.#report(name, undefined, [MISSING]);
     return value ?? '';
   }
 
-  integer(name: string, min: number, max: number): number | undefined {
+  integer(name: string, rules: Rules): number | undefined {
     const value = optionalInteger(this.#input, name);
-    if (value === undefined) return undefined;
-    if (value < min) this.violate(name, String(value), `have value greater than or equal to ${min}`);
-    if (value > max) this.violate(name, String(value), `have value less than or equal to ${max}`);
+    if (value !== undefined) this.#report(name, String(value), checkBounds(value, 'value', rules));
     return value;
   }
 
-  /** Checks the length of a required list. */
-  size(name: string, list: readonly unknown[], max: number): void {
-    if (list.length === 0) this.violate(name, '[]', 'have length greater than or equal to 1');
-    if (list.length > max)
-      this.violate(name, `[${list.length} items]`, `have length less than or equal to ${max}`);
+  /** Checks the length of a list. */
+  size(name: string, { length }: readonly unknown[], rules: Rules): void {
+    this.#report(name, describeSize(length), checkBounds(length, 'length', rules));
   }
 
-  violate(name: string, value: string | undefined, rule: string): void {
-    const shown = value === undefined ? 'null' : `'${value.slice(0, SHOWN_CHARS_MAX)}'`;
-    const place = this.#prefix + name.charAt(0).toLowerCase() + name.slice(1);
-    this.#violations.push(`Value ${shown} at '${place}' failed to satisfy constraint: Member must ${rule}`);
+  #report(name: string, value: string | undefined, rules: readonly BrokenRule[]): void {
+    for (const broken of rules)
+      this.#violations.push(describeViolation(this.#prefix + placeOf(name), value, broken));
   }
 
   /** Throws ValidationException if there were violations. */
   end(): void {
-    const count = this.#violations.length;
-    if (count > 0)
-      throw invalid(
-        `${count} validation error${count === 1 ? '' : 's'} detected: ${this.#violations.join('; ')}`,
-      );
+    if (this.#violations.length > 0) throw invalid(summarizeViolations(this.#violations));
   }
 }
 

@@ -6,6 +6,7 @@ import { isOwnKey, keyOf } from '../shared/namespaces.js';
 import type { Call, OperationAccess, ServiceOperation } from '../shared/calls/operation.js';
 import { pageOf, type Page } from '../shared/calls/paging.js';
 import { checked } from './constraints.js';
+import { LimitMax100Shape, NextTokenShape } from '../models/gen/events.js';
 import { invalid } from '../shared/events-errors.js';
 import type { AwsContext } from '../shared/context.js';
 
@@ -29,8 +30,8 @@ export function requestedPage<T>({ input }: Call, listing: Listing<T>): Page<T> 
   const page = pageOf(
     listing,
     checked(input, (the) => ({
-      max: the.integer('Limit', 1, PAGE_MAX) ?? PAGE_MAX,
-      token: the.optional('NextToken', { min: 1, max: 2048 }),
+      max: the.integer('Limit', LimitMax100Shape) ?? PAGE_MAX,
+      token: the.optional('NextToken', NextTokenShape),
     })),
   );
   if (page === undefined) throw invalid('The NextToken is not valid.');

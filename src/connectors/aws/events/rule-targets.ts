@@ -11,19 +11,24 @@ import {
   type Input,
 } from '../shared/calls/input.js';
 import { ARN, checked, NAME, type Constraints } from './constraints.js';
+import {
+  MaximumEventAgeInSecondsShape,
+  MaximumRetryAttemptsShape,
+  MessageGroupIdShape,
+  TargetInputPathShape,
+  TargetListShape,
+} from '../models/gen/events.js';
 import { invalid, limitExceeded } from '../shared/events-errors.js';
 import { RULE_KIND, type RuleRecord, type RuleTarget } from '../event-model/events/records.js';
 import { isJsonPath } from '../shared/json-path.js';
 import { undeclaredPlaceholder, isPlaceholderName, withPlaceholdersAs } from './routing/target-input.js';
 import { warnIfUnsupported } from '../event-model/target-access.js';
 import { destinationOf } from '../event-model/target.js';
-import { EVENT_AGE_SECONDS_MAX, RETRIES_MAX } from '../targets/job.js';
 import { escapedPlaceholders, isFromAwsClient, isInOtherRegion } from '../shared/lenience.js';
 import { partsOfRuleKey } from '../event-model/events/names.js';
 import { EVENTS_POINTS } from './strict-points.js';
 
 export const TARGETS_PER_RULE_MAX = 5;
-const TARGETS_PER_REQUEST_MAX = 100;
 const INPUT_CHARS_MAX = 8_192;
 const PATH_CHARS_MAX = 256;
 const PATHS_MAX = 100;
@@ -41,9 +46,9 @@ type Problem = readonly [point: keyof typeof EVENTS_POINTS, text: string];
 export function readTargets(input: Input): readonly RuleTarget[] {
   return checked(input, (the) => {
     const list = listOf(input, 'Targets').map((item) => structureOf(item, 'Targets'));
-    the.size('Targets', list, TARGETS_PER_REQUEST_MAX);
+    the.size('Targets', list, TargetListShape);
     return list
-      .slice(0, TARGETS_PER_REQUEST_MAX)
+      .slice(0, TargetListShape.max)
       .map((one, i) => readTarget(one, the.within(one, `targets.${i + 1}.member`)));
   });
 }
@@ -74,16 +79,15 @@ function readTarget(given: Input, the: Constraints): RuleTarget {
   the.text('Id', NAME);
   the.text('Arn', ARN);
   the.optional('Input', { max: INPUT_CHARS_MAX });
-  the.optional('InputPath', { max: PATH_CHARS_MAX });
-  part('SqsParameters').optional('MessageGroupId', { max: 100 });
+  the.optional('InputPath', TargetInputPathShape);
+  part('SqsParameters').optional('MessageGroupId', MessageGroupIdShape);
   part('DeadLetterConfig').optional('Arn', ARN);
   const target = JSON.parse(JSON.stringify(given, (_, value: unknown) => value ?? undefined)) as Input;
   const retry = optionalStructure(target, 'RetryPolicy') && {
-    MaximumRetryAttempts: part('RetryPolicy').integer('MaximumRetryAttempts', 0, RETRIES_MAX),
+    MaximumRetryAttempts: part('RetryPolicy').integer('MaximumRetryAttempts', MaximumRetryAttemptsShape),
     MaximumEventAgeInSeconds: part('RetryPolicy').integer(
       'MaximumEventAgeInSeconds',
-      60,
-      EVENT_AGE_SECONDS_MAX,
+      MaximumEventAgeInSecondsShape,
     ),
   };
   const transformer = optionalStructure(target, 'InputTransformer');

@@ -2,6 +2,7 @@ import type { Call } from '../shared/calls/operation.js';
 import { listOf, structureOf, type Input } from '../shared/calls/input.js';
 import { busKeyOf, busWithKey, updateBus } from './buses.js';
 import { ARN, checked } from './constraints.js';
+import { TagKeyShape, TagValueShape } from '../models/gen/events.js';
 import { invalid } from '../shared/events-errors.js';
 import { DEFAULT_BUS, readEventsArn, ruleKey } from '../event-model/events/names.js';
 import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.js';
@@ -15,7 +16,7 @@ export function readTags(input: Input, existing: TagTable = {}): TagTable {
   const given = checked(input, (the) =>
     listOf(input, 'Tags').map((item, i) => {
       const tag = the.within(structureOf(item, 'Tags'), `tags.${i + 1}.member`);
-      return [tag.text('Key', { min: 1, max: 128 }), tag.text('Value', { max: 256 })] as const;
+      return [tag.text('Key', TagKeyShape), tag.text('Value', TagValueShape)] as const;
     }),
   );
   const tags = { ...existing, ...Object.fromEntries(given) };

@@ -73,7 +73,7 @@ export class Calls {
   ofLazyService(
     exchange: Exchange,
     config: AwsConfig,
-    operation: ServiceOperation<EndpointContext>,
+    { operation }: { readonly service: string; readonly operation: ServiceOperation<EndpointContext> },
     input: Input,
   ): Call<EndpointContext> {
     const { clients } = this.#services;

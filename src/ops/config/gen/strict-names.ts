@@ -1,5 +1,6 @@
 // Written by `npm run generate -- settings` from the files named strict-points.ts; do not edit.
 export const STRICT_POINT_NAMES: readonly string[] = [
+  'aws-request-model',
   'clock-after-reset',
   'events-bus-has-rules',
   'events-bus-quota',

@@ -6,7 +6,8 @@ import type { Call, ServiceOperation } from '../../shared/calls/operation.js';
 import { optionalText } from '../../shared/calls/input.js';
 import { onArchive, TO_CREATE_ARCHIVE, TO_LIST_ARCHIVES } from '../access.js';
 import { busKeyOf, namedBus } from '../buses.js';
-import { ARN, checked, DESCRIPTION, NAME, secondsOf } from '../constraints.js';
+import { ARN, checked, DESCRIPTION, secondsOf } from '../constraints.js';
+import { ArchiveNameShape, RetentionDaysShape } from '../../models/gen/events.js';
 import { alreadyExists, invalid, notFound } from '../../shared/events-errors.js';
 import { archiveChannel, busArn, busChannel, eventsArn, ruleKey } from '../../event-model/events/names.js';
 import { changing, ownEntries, sees } from '../operation.js';
@@ -27,7 +28,7 @@ import type { AwsContext } from '../../shared/context.js';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const RETENTION_DAYS_MAX = 100_000;
-const ARCHIVE_NAME = { ...NAME, max: 48, pattern: '[\\.\\-_A-Za-z0-9]*[\\-_A-Za-z0-9]' };
+const ARCHIVE_NAME = { ...ArchiveNameShape, pattern: '[\\.\\-_A-Za-z0-9]*[\\-_A-Za-z0-9]' };
 const BUS_DELETED =
   'The event bus was deleted. This archive keeps its events, but gets none from a new bus of that name. Create another archive for those.';
 
@@ -51,7 +52,7 @@ function namedArchive(call: Call): Archive {
 function readSettings({ input, services }: Call): Partial<ArchiveRecord> {
   const settings = checked(input, (the) => ({
     description: the.optional('Description', DESCRIPTION),
-    retentionDays: the.integer('RetentionDays', 0, RETENTION_DAYS_MAX),
+    retentionDays: the.integer('RetentionDays', { ...RetentionDaysShape, max: RETENTION_DAYS_MAX }),
     pattern: optionalText(input, 'EventPattern'),
   }));
   if (settings.pattern) {

@@ -84,7 +84,7 @@ function readReplay(call: Call): ReplayRecord {
   const [from, to] = [optionalTime(input, 'EventStartTime'), optionalTime(input, 'EventEndTime')];
   const ruleArns = textsOf(destination, 'FilterArns');
   const given = checked(input, (the) => {
-    if (ruleArns.length > 0) the.size('Destination.filterArns', ruleArns, RULES_MAX);
+    the.size('Destination.filterArns', ruleArns, { max: RULES_MAX });
     return {
       source: the.text('EventSourceArn', ARN),
       bus: the.within(destination, 'destination').text('Arn', ARN),

@@ -8,7 +8,8 @@ import { keyOf } from '../../shared/namespaces.js';
 import type { Call, ServiceOperation } from '../../shared/calls/operation.js';
 import { optionalText } from '../../shared/calls/input.js';
 import { onDestination, TO_STORE_DESTINATION } from '../access.js';
-import { ARN, checked, DESCRIPTION, NAME, secondsOf } from '../constraints.js';
+import { checked, DESCRIPTION, NAME, secondsOf } from '../constraints.js';
+import { ConnectionArnShape } from '../../models/gen/events.js';
 import { alreadyExists, invalid, limitExceeded, notFound } from '../../shared/events-errors.js';
 import { destinationResource, eventsArn, readEventsArn } from '../../event-model/events/names.js';
 import { changing, ownEntries, sees } from '../operation.js';
@@ -26,12 +27,8 @@ import type { AwsContext } from '../../shared/context.js';
 
 const DESTINATIONS_MAX = 3_000;
 const DEFAULT_RATE_PER_SECOND = 300;
-const METHOD = { max: 8, oneOf: ['HEAD', 'POST', 'PATCH', 'DELETE', 'PUT', 'GET', 'OPTIONS'] };
-const CONNECTION_ARN = {
-  ...ARN,
-  pattern:
-    '^arn:aws([a-z]|\\-)*:events:([a-z]|\\d|\\-)*:([0-9]{12})?:connection\\/[\\.\\-_A-Za-z0-9]+\\/[\\-A-Za-z0-9]+$',
-};
+const RATE_PER_SECOND_MAX = 1_000_000;
+const METHOD = { oneOf: ['HEAD', 'POST', 'PATCH', 'DELETE', 'PUT', 'GET', 'OPTIONS'] };
 
 type Destination = Pick<RegistryEntry<DestinationRecord>, 'key' | 'value' | 'version'>;
 
@@ -81,10 +78,12 @@ async function store(call: Call, before: Destination | undefined): Promise<objec
   const old = before && { ...summaryOf(services, before), Description: before.value.description };
   const { name, arn, ...given } = checked({ ...old, ...call.input }, (the) => ({
     name: the.text('Name', NAME),
-    arn: the.text('ConnectionArn', CONNECTION_ARN),
+    arn: the.text('ConnectionArn', ConnectionArnShape),
     method: the.text('HttpMethod', METHOD),
     endpoint: the.text('InvocationEndpoint', { min: 1, max: 2048 }),
-    ratePerSecond: the.integer('InvocationRateLimitPerSecond', 1, 1_000_000) ?? DEFAULT_RATE_PER_SECOND,
+    ratePerSecond:
+      the.integer('InvocationRateLimitPerSecond', { min: 1, max: RATE_PER_SECOND_MAX }) ??
+      DEFAULT_RATE_PER_SECOND,
     description: the.optional('Description', DESCRIPTION),
   }));
   const key = keyOf(config, name);

@@ -1,5 +1,6 @@
 import { listOf, optionalStructure, structureOf, type Input } from '../../shared/calls/input.js';
 import { checked, type Constraints } from '../constraints.js';
+import { ConnectionOAuthHttpMethodShape } from '../../models/gen/events.js';
 import { invalid } from '../../shared/events-errors.js';
 import type { AuthParameters, ConnectionHttpParameters } from '../../event-model/events/records.js';
 
@@ -14,7 +15,7 @@ const STRUCTURE_OF_TYPE: Readonly<Record<string, string>> = {
   OAUTH_CLIENT_CREDENTIALS: 'OAuthParameters',
   API_KEY: 'ApiKeyAuthParameters',
 };
-export const AUTHORIZATION_TYPE = { max: 64, oneOf: Object.keys(STRUCTURE_OF_TYPE) };
+export const AUTHORIZATION_TYPE = { oneOf: Object.keys(STRUCTURE_OF_TYPE) };
 
 /** Throws ValidationException unless the text is an HTTP or HTTPS URL without credentials. AWS takes only HTTPS. */
 export function checkEndpoint(parameter: string, text: string): string {
@@ -60,7 +61,7 @@ export function readAuth(type: string, given: Input, before: AuthParameters = {}
         'AuthorizationEndpoint',
         the.text('AuthorizationEndpoint', { max: 2048 }),
       ),
-      HttpMethod: the.text('HttpMethod', { max: 8, oneOf: ['GET', 'POST', 'PUT'] }),
+      HttpMethod: the.text('HttpMethod', ConnectionOAuthHttpMethodShape),
       ClientParameters: {
         ClientID: client.text('ClientID', TEXT),
         ClientSecret: client.text('ClientSecret', SECRET),
@@ -73,7 +74,7 @@ export function readAuth(type: string, given: Input, before: AuthParameters = {}
 
 function readHttpParameters(input: Input, outer: Constraints): ConnectionHttpParameters {
   const lists = PARAMETER_LISTS.filter((name) => listOf(input, name).length > 0).map((name) => {
-    outer.size(name, listOf(input, name), PARAMETERS_MAX);
+    outer.size(name, listOf(input, name), { max: PARAMETERS_MAX });
     const parameters = listOf(input, name)
       .slice(0, PARAMETERS_MAX)
       .map((item, i) => {

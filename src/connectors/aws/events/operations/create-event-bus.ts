@@ -2,6 +2,7 @@ import { optionalText } from '../../shared/calls/input.js';
 import { onBus } from '../access.js';
 import { busChanges, findBus, namedBusKey, readBusSettings } from '../buses.js';
 import { checked } from '../constraints.js';
+import { EventBusNameShape } from '../../models/gen/events.js';
 import { alreadyExists, invalid } from '../../shared/events-errors.js';
 import { busArn, busChannel } from '../../event-model/events/names.js';
 import { changing } from '../operation.js';
@@ -13,9 +14,7 @@ import { untilSubscribed } from '../../../kit/resources/attach-subscriptions.js'
 /** CreateEventBus: creates the bus with the queue of its pending deliveries. */
 export const createEventBus = changing('CreateEventBus', onBus('manage', 'Name'), async (call) => {
   const { services, input } = call;
-  const name = checked(input, (the) =>
-    the.text('Name', { min: 1, max: 256, pattern: '[/\\.\\-_A-Za-z0-9]+' }),
-  );
+  const name = checked(input, (the) => the.text('Name', EventBusNameShape));
   if (name.includes('/') || optionalText(input, 'EventSourceName') !== undefined)
     throw invalid(
       'Polymq has no partner event sources, so a bus takes no EventSourceName, and no slash in its name.',

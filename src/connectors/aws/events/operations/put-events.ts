@@ -49,7 +49,7 @@ export const putEvents: ServiceOperation<EventsContext> = {
 
 async function put(call: Call<EventsContext>, entries: readonly Input[]): Promise<object> {
   const { eventBridge, faults } = call.services;
-  checked(call.input, (the) => the.size('Entries', entries, ENTRIES_MAX));
+  checked(call.input, (the) => the.size('Entries', entries, { min: 1, max: ENTRIES_MAX }));
   if (entries.reduce((sum, entry) => sum + bytesOf(entry), 0) > EVENT_BYTES_MAX)
     throw invalid('Total size of the entries in the request is over the limit.');
   const results = entries.map((entry) => readEntry(call, entry));

@@ -5,6 +5,7 @@ import { isRuleSchedule } from '../../event-model/timing/expression.js';
 import { toChangeRule } from '../access.js';
 import { busWithKey } from '../buses.js';
 import { ARN, checked, DESCRIPTION } from '../constraints.js';
+import { RuleStateShape, ScheduleExpressionShape } from '../../models/gen/events.js';
 import { invalid } from '../../shared/events-errors.js';
 import { isDefaultBus, partsOfRuleKey, ruleArn } from '../../event-model/events/names.js';
 import { changing } from '../operation.js';
@@ -13,8 +14,6 @@ import { RULE_KIND, type RuleRecord } from '../../event-model/events/records.js'
 import { namedRuleKey, ruleCreation, ruleToChange, scheduledAtOf, updateRule } from '../rules.js';
 import { readTags } from '../tags.js';
 import { checkRuleStrictly, checkTagsStrictly } from '../strict-checks.js';
-
-const STATES = ['ENABLED', 'DISABLED', 'ENABLED_WITH_ALL_CLOUDTRAIL_MANAGEMENT_EVENTS'];
 
 /** PutRule: creates a rule, or replaces all of it but its targets and tags. */
 export const putRule = changing('PutRule', toChangeRule('Name'), async (call) => {
@@ -25,8 +24,8 @@ export const putRule = changing('PutRule', toChangeRule('Name'), async (call) =>
   const given = checked(input, (the) => ({
     // Terraform and other tools send an empty text for what is not set.
     pattern: optionalText(input, 'EventPattern') || undefined,
-    schedule: the.optional('ScheduleExpression', { max: 256 }) || undefined,
-    state: (the.optional('State', { max: 64, oneOf: STATES }) ?? 'ENABLED') as RuleRecord['state'],
+    schedule: the.optional('ScheduleExpression', ScheduleExpressionShape) || undefined,
+    state: (the.optional('State', RuleStateShape) ?? 'ENABLED') as RuleRecord['state'],
     description: the.optional('Description', DESCRIPTION),
     roleArn: the.optional('RoleArn', ARN),
   }));

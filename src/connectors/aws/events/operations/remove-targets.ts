@@ -1,13 +1,14 @@
 import { textsOf } from '../../shared/calls/input.js';
 import { toChangeRule } from '../access.js';
 import { checked } from '../constraints.js';
+import { TargetIdListShape } from '../../models/gen/events.js';
 import { changing } from '../operation.js';
 import { namedRuleKey, ruleToChange, storeTargets, updateRule } from '../rules.js';
 
 /** RemoveTargets: an unknown id is no error. The events that wait for a removed target are still delivered. */
 export const removeTargets = changing('RemoveTargets', toChangeRule('Rule'), async (call) => {
   const ids = textsOf(call.input, 'Ids');
-  checked(call.input, (the) => the.size('Ids', ids, 100));
+  checked(call.input, (the) => the.size('Ids', ids, TargetIdListShape));
   const rule = ruleToChange(call, namedRuleKey(call, 'Rule'));
   const targets = rule.value.targets.filter(({ Id }) => !ids.includes(Id));
   // Removing one target must not resume the others of a paused rule.

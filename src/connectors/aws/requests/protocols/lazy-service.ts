@@ -37,7 +37,7 @@ export class LazyServiceRequest implements ProtocolRequest {
     return {
       service: api.name,
       operation,
-      authorize: () => calls.ofLazyService(exchange, this.#config, operation, input),
+      authorize: () => calls.ofLazyService(exchange, this.#config, { service: api.name, operation }, input),
       reply: (result) => exchange.reply(200, headers, JSON.stringify(result ?? {})),
     };
   }
