@@ -207,6 +207,14 @@ export class Ledger {
       message.doubtfulDeliveries++;
       return holding;
     }
+    // In one turn, a node may deliver a message, read the channel's close and deliver it again. It writes to the two sockets in any order.
+    const other = message.latest.get(model);
+    if (
+      !channel.isOpen &&
+      other?.at === holding.at &&
+      other.reader.channel.connection.host === channel.connection.host
+    )
+      return holding;
     if (model.mayRepeat !== true || world.isPlanned) this.#checkRepeat(holding);
     if (model.order !== undefined && !message.latest.has(model)) this.#checkOrder(holding, model.order);
     if (model.isSingle === true) this.#checkSingle(holding);
