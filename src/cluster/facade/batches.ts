@@ -1,10 +1,16 @@
 import { BrokerError, isOutage } from '../../core/errors.js';
 import type { AppendResult } from '../../core/log-types.js';
 import type { OutgoingMessage } from '../../core/message.js';
-import type { SendOptions, SendOutcome, SettleRequest, SettleResult } from '../../core/queue-types.js';
+import type {
+  LeaseToken,
+  SendOptions,
+  SendOutcome,
+  SettleRequest,
+  SettleResult,
+} from '../../core/queue-types.js';
 import type { Dispatcher, Part, Scope } from './dispatcher.js';
 import { notLeader } from '../../core/ports/leadership.js';
-import { asUnknown } from '../partitions/partition.js';
+import { asUnknown, type Partition } from '../partitions/partition.js';
 import { BRIEFLY } from './route.js';
 
 export const QUEUES: Scope = { kind: 'queue', creates: false };
@@ -102,14 +108,23 @@ function sendAtomically(
 
 /**
  * Implements `Broker.settle` across partitions. If it rejects, the tokens of other partitions may still have been
- * settled.
+ * settled. `onSend` hears of each attempt.
  */
-export function settle(dispatcher: Dispatcher, request: SettleRequest): Promise<SettleResult> {
+export function settle(
+  dispatcher: Dispatcher,
+  request: SettleRequest,
+  onSend?: (partition: Partition, tokens: readonly LeaseToken[]) => void,
+): Promise<SettleResult> {
   // Without a number, a repeated settlement is refused, which only the caller of a durable one acts on.
   const scope = { ...QUEUES, isNumbered: true, isRepeatable: request.durable !== true };
-  const parts = dispatcher.parts(scope, request.tokens, (partition, tokens, call) =>
-    partition.settle({ ...request, tokens: dispatcher.withoutLost(tokens, request.settlement.kind), call }),
-  );
+  const parts = dispatcher.parts(scope, request.tokens, (partition, tokens, call) => {
+    onSend?.(partition, tokens);
+    return partition.settle({
+      ...request,
+      tokens: dispatcher.withoutLost(tokens, request.settlement.kind),
+      call,
+    });
+  });
   return (
     onlyResultOf(parts) ??
     Promise.all(parts.map(({ result }) => result)).then((results) => {

@@ -40,6 +40,7 @@ import { ChannelCalls, type ChannelCall, type ChannelCallName } from '../../core
 import type { OwnBroker } from '../../core/own-broker.js';
 import { TrackedLocks } from '../partitions/tracked-locks.js';
 import { Holdings } from './holdings.js';
+import { RepeatedRelease } from './repeated-release.js';
 import { ClusterConsumers } from './cluster-consumers.js';
 import type { Coordinator } from '../contract.js';
 import type { AcquiredLock, AcquireRequest, GroupLocks } from '../../core/lock-types.js';
@@ -267,10 +268,12 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
         : asked;
     // Its caller may be gone, and a lease without a deadline would never end.
     const waitMs = request.settlement.kind === 'extend' ? undefined : Infinity;
+    const release = RepeatedRelease.of(request);
     const answer = this.arrived.runIn({ kind: 'queue', of: request.tokens }, () =>
-      this.#access.pass(() => settle(this.#dispatcher, request), { waitMs }),
+      this.#access.pass(() => settle(this.#dispatcher, request, release?.onSend), { waitMs }),
     );
-    return this.holdings.settling(request, answer);
+    const result = this.holdings.settling(request, answer);
+    return release === undefined ? result : result.then(release.correct);
   }
 
   async commit(commit: Commit): Promise<CommitResult> {

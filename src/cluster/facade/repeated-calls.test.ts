@@ -129,6 +129,24 @@ describe.each<[string, <T>(world: World, calls: () => Promise<T>) => Promise<T>]
   });
 });
 
+it('accepts a release whose redelivery has outlived its leader and its entry', async () => {
+  const settlement = { kind: 'nack', cause: 'failed', to: 'origin' } as const;
+  const { broker, cluster, faults, crash, get } = await start();
+  const tokens = await get(WAIT_MS);
+  const late = { tokens: tokens.map((one) => ({ ...one, attempt: 9 })), settlement, durable: true };
+  expect(await broker.settle(late)).toMatchObject({ refused: [0] });
+  faults.holdCommits = true;
+  const released = broker.settle({ tokens, settlement, durable: true });
+  await cluster.arrived();
+  const again = await get(WAIT_MS);
+  expect(again).toMatchObject([{ attempt: 2 }]);
+  crash();
+  expect(await released).toMatchObject({ refused: [] });
+  expect(await broker.settle({ tokens: again, settlement: ACK, durable: true })).toMatchObject({
+    refused: [],
+  });
+});
+
 it('does not let a call overtake one whose write has failed, before its node knows of that', async () => {
   const { broker, cluster, faults, interrupted, gateway, ready } = await start();
   await cluster.arrived();
