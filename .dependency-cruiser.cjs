@@ -52,6 +52,7 @@ const AWS_ORDER = [
   'wire/',
   'config/',
   'shared/',
+  'models/',
   'functions/',
   'sqs/',
   'messages/',
