@@ -1,5 +1,6 @@
 import { newAlias } from '../../src/ops/api/channels/aliases.js';
 import { listQuery } from '../../src/ops/api/channels/channels.js';
+import { attachQuery } from '../../src/ops/api/channels/attach.js';
 import { watchQuery } from '../../src/ops/api/channels/watch.js';
 import { streamQuery } from '../../src/ops/api/channels/event-streams.js';
 import { eventsQuery } from '../../src/ops/api/channels/logs.js';
@@ -219,6 +220,29 @@ export const ALIASES: Topic = {
       summary: 'Delete an alias, but not its channel',
       responses: { 204: ['Deleted.'] },
       errors: [404],
+    },
+  },
+};
+
+export const KUBEMQ_TOOLS: Topic = {
+  name: 'KubeMQ tools',
+  description: 'What `kubemqctl` calls. Other programs should use the routes under `/api/v1`.',
+  operations: {
+    'GET /v1/stats/queues': {
+      id: 'listQueueStats',
+      summary: 'List all queues',
+      responses: { 200: ['The queues.', 'ChannelStatsList'] },
+    },
+    'GET /v1/stats/events_stores': {
+      id: 'listLogStats',
+      summary: 'List all logs',
+      responses: { 200: ['The logs, in the field `queues`.', 'ChannelStatsList'] },
+    },
+    'GET /v1/stats/attach': {
+      id: 'attachToChannel',
+      summary: 'Watch a channel over a WebSocket',
+      query: query(attachQuery, { channel: 'As in `GET /api/v1/watch`.', kind: 'The kind of channel.' }),
+      responses: { 101: ['Each text is a `WatchedMessage` as JSON, or a notice as a sentence.'] },
     },
   },
 };

@@ -1,6 +1,6 @@
 import { VERSION } from '../../src/app/version.js';
 import { BACKUPS, BROKER, CONNECTIONS } from './broker.js';
-import { ALIASES, LOGS, QUEUES } from './channels.js';
+import { ALIASES, KUBEMQ_TOOLS, LOGS, QUEUES } from './channels.js';
 import { MESSAGES } from './messages.js';
 import { RESOURCES } from './resources.js';
 import {
@@ -30,6 +30,7 @@ const TOPICS = [
   BACKUPS,
   CAPTURES,
   TESTING,
+  KUBEMQ_TOOLS,
 ];
 
 const ERRORS = {

@@ -54,7 +54,8 @@ describe('the OpenAPI document', { timeout: 120_000 }, () => {
     const broker = await startDev();
     const seen = new Set<string>();
     const api: Api = (route, status, call) => {
-      const whole = PROBES.includes(route) ? route : route.replace(' ', ' /api/v1');
+      const whole =
+        PROBES.includes(route) || route.includes(' /v1/') ? route : route.replace(' ', ' /api/v1');
       seen.add(`${whole} ${status}`);
       return callDocumented(broker.url('api'), whole, status, call);
     };
@@ -232,6 +233,7 @@ async function logs(api: Api): Promise<void> {
   await api('POST /logs/{channel}/events', 201, { path: ['log'], body: HELLO });
   await api('GET /logs/{channel}/events', 200, { path: ['log'], query: { from: 1 } });
   await api('GET /logs', 200);
+  for (const kind of ['queues', 'events_stores']) await api(`GET /v1/stats/${kind}`, 200);
   await api('GET /channels', 200);
   const meanwhile = (): Promise<unknown> =>
     api('POST /events/{channel}', 200, { path: ['live'], body: HELLO });

@@ -139,8 +139,8 @@ describe('limits on counts and depth', () => {
 
   it.each([
     ['native-grpc', BATCH, 0x12, 2_000_000, /^grpc 3 .*more than 1000000 fields/],
-    ['native-grpc', BATCH, 0x12, 10_001, /^grpc 3 .*at most 10000 messages/],
-    ['native-grpc', '/kubemq.kubemq/QueuesUpstream', 0x12, 20_000, /^grpc 0 .*at most 10000 messages/s],
+    ['native-grpc', BATCH, 0x12, 20_001, /^grpc 3 .*at most 20000 messages/],
+    ['native-grpc', '/kubemq.kubemq/QueuesUpstream', 0x12, 30_000, /^grpc 0 .*at most 20000 messages/s],
     ['native-grpc', '/kubemq.kubemq/SendEvent', 0x3a, 2_000_000, /^grpc 3 .*fields/],
     ['native-grpc', '/kubemq.kubemq/QueuesDownstream', 0x48, 200_000, /^grpc 3 .*100000 fields/],
     ['native-grpc', '/grpc.health.v1.Health/Check', 0x0a, 2_000_000, /^grpc 3 .*fields/],

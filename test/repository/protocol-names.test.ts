@@ -22,6 +22,8 @@ const EXCEPTIONS: Readonly<Record<string, { readonly words: RegExp; readonly rea
     reason: "It is the list of KubeMQ's variables, which spans its connectors.",
   },
   'src/app/read-config.ts': { words: /^kubemq$/, reason: 'It applies that list.' },
+  'src/app/import/convert.ts': { words: /^kubemq$/, reason: 'It converts files through that list.' },
+  'src/app/import/inputs.ts': { words: /^kubemq$/, reason: 'It names those files among the formats.' },
   'src/app/cli/messages/publish.ts': {
     words: /^amqp$/,
     reason: '`--to exchange` and `--vhost` exist for AMQP alone.',

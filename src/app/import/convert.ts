@@ -1,7 +1,7 @@
 import { otherFormatOf } from '../../input/files/other-formats.js';
 import { ContentError } from '../../input/files/problem.js';
 import type { ForeignFile, ImportedFile, ImportOptions } from '../../connectors/kit/importer.js';
-import type { ChartValues } from '../kubemq/import/chart-values.js';
+import type { ChartValues } from './chart-values.js';
 import { DESCRIPTORS } from '../serving/connectors.js';
 import { about, inputsOf, KNOWN_FORMATS, type Input } from './inputs.js';
 

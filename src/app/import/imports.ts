@@ -6,7 +6,7 @@ import { ConfigError } from '../../ops/config/load.js';
 import { readValue } from '../../ops/config/read-value.js';
 import { withoutPasswords } from '../../ops/config/setting.js';
 import type { Source } from '../../ops/config/source.js';
-import type { ChartValues } from '../kubemq/import/chart-values.js';
+import type { ChartValues } from './chart-values.js';
 import { SETTINGS } from '../settings.js';
 import { convertPaths } from './convert.js';
 import { mergeSetting } from './merge.js';
@@ -38,7 +38,7 @@ export async function readImports(request: ImportRequest, given: readonly Source
   const installation = converted.find(({ chartValues }) => chartValues !== undefined);
   if (installation !== undefined && (request.isPrinted !== true || converted.length > 1))
     throw new ConfigError([
-      `${installation.path}: this describes KubeMQ on Kubernetes. Convert it by itself with \`polymq import\`, which prints values for the Helm chart`,
+      `${installation.path}: this describes an installation on Kubernetes. Convert it by itself with \`polymq import\`, which prints values for the Helm chart`,
     ]);
   for (const { path: file, ...imported } of converted) {
     for (const note of imported.notes) notes.push(note);

@@ -17,6 +17,9 @@ export const NATIVE_LIMITS = {
 
   ...DECODING_LIMITS,
 
+  /** The core's largest batch. A longer one is stored in parts. */
+  storedAtOnceMax: 10_000,
+
   /** The maximum number of messages in one Get, which is also the default. */
   getItemsMax: 4096,
   /**

@@ -50,6 +50,8 @@ import { reportRefusedSends } from './messages/refused-sends.js';
 import type { ProbeOptions } from './broker/probes.js';
 import { securityRoutes, type SecuritySource } from './security/security.js';
 import { userRoutes } from './security/users.js';
+import { attachRoute } from './channels/attach.js';
+import { statsRoutes } from './channels/stats.js';
 import { watchRoute } from './channels/watch.js';
 import type { Watches } from '../watch/watches.js';
 import type { StrictMode } from '../../core/strict/strict-mode.js';
@@ -160,6 +162,7 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
   if (options.resources !== undefined) protocolRoutes(app, options.resources.protocols);
   if (options.connections !== undefined) connectionRoutes(app, options.connections);
   channelRoutes(app, clients, options.ids, options.resources?.holdsState);
+  statsRoutes(app, clients, options.clock, options.resources);
   captureRoutes(app, clients, options.connectors);
   await nextTurn();
   const tracing = options.traces && { ...options, traces: options.traces };
@@ -222,7 +225,9 @@ function addStreams(
 ): EventStreams {
   const streams = new EventStreams(clients, clock);
   streams.addTo(app, resources);
-  if (watches !== undefined) watchRoute(app, clients, { watches, streams, ids });
+  if (watches === undefined) return streams;
+  watchRoute(app, clients, { watches, streams, ids });
+  attachRoute(app, clients, { watches, streams, ids });
   return streams;
 }
 

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { ApiListener, lazyApp } from '../../transport/api/listener.js';
 import type { Address } from '../../connectors/kit/connector.js';
 import type { AdminApi, AdminOptions } from './admin.js';
-import { kindOfGet } from './security/browser-guard.js';
+import { ATTACH_PATH, kindOfGet } from './security/browser-guard.js';
 import { findPage, mayBePage } from './pages.js';
 import { answerProbe, type ProbeOptions } from './broker/probes.js';
 
@@ -53,7 +53,10 @@ export function createApiServer(options: ApiOptions): ApiServer {
     else serveAdmin(request, response);
   };
   const name = { listener: 'api' };
-  const listener = new ApiListener({ ...options, name, connectionsMax: CONNECTIONS_MAX, kindOfGet }, serve);
+  const listener = new ApiListener(
+    { ...options, name, connectionsMax: CONNECTIONS_MAX, kindOfGet, webSocketPath: ATTACH_PATH },
+    serve,
+  );
   return {
     start: async () => ({ name: 'api', host: options.host, port: await listener.start() }),
     admit: (socket) => listener.admit(socket),

@@ -1,4 +1,3 @@
-import type { ServerResponse } from 'node:http';
 import { realTime, type Clock, type Timer } from '../../base/clock.js';
 import { within } from '../../base/within.js';
 import type { Client } from '../../core/access/gatekeeper.js';
@@ -10,26 +9,36 @@ import type { Watches } from './watches.js';
 
 type Line = Json<'WatchLine'>;
 
+/** The connection to a watcher. */
+export interface WatchOutput {
+  isFull(): boolean;
+  onDrain(listener: () => void): void;
+  /** Shows that an idle watch is still open. */
+  beat(): void;
+  write(lines: readonly Line[]): void;
+  end(reason: BrokerError): void;
+}
+
 /** One watcher's response. It reads each node's buffer only as fast as the watcher reads, so that it keeps no buffer of its own. */
 export class WatchStream {
   readonly #watches: Watches;
   readonly #request: WatchRequest;
   readonly #client: Client;
-  readonly #response: ServerResponse;
   readonly #clock: Clock;
   /** The nodes that are being read. */
   readonly #followed = new Set<string>();
   /** The nodes that the watcher was warned of. */
   readonly #failing = new Set<string>();
   readonly #pauses = new Set<() => void>();
+  /** Undefined until `begin`. */
+  #output: WatchOutput | undefined;
   #timer: Timer | undefined;
   #isOver = false;
 
-  constructor(watches: Watches, request: WatchRequest, client: Client, response: ServerResponse) {
+  constructor(watches: Watches, request: WatchRequest, client: Client) {
     this.#watches = watches;
     this.#request = request;
     this.#client = client;
-    this.#response = response;
     this.#clock = realTime(watches.parts.clock);
   }
 
@@ -47,9 +56,9 @@ export class WatchStream {
     return (await Promise.all(warnings)).flat();
   }
 
-  begin(warnings: readonly string[]): void {
-    this.#response.writeHead(200, { 'content-type': 'application/x-ndjson; charset=utf-8' });
-    this.#response.on('drain', () => this.#resume());
+  begin(output: WatchOutput, warnings: readonly string[]): void {
+    this.#output = output;
+    output.onDrain(() => this.#resume());
     this.#write([{ watching: this.#request.pattern }, ...warnings.map((warning) => ({ warning }))]);
     this.#tick();
   }
@@ -57,9 +66,7 @@ export class WatchStream {
   end(reason: BrokerError): void {
     if (this.#isOver) return;
     this.leave();
-    this.#response.end(
-      `${JSON.stringify({ error: reason.kind, message: reason.message } satisfies Json<'Error'>)}\n`,
-    );
+    this.#output?.end(reason);
   }
 
   leave(): void {
@@ -73,7 +80,7 @@ export class WatchStream {
   /** Picks up new nodes, and sends a heartbeat. */
   #tick(): void {
     for (const node of this.#watches.nodes()) if (!this.#followed.has(node)) void this.#follow(node);
-    if (!this.#response.writableNeedDrain) this.#response.write('\n');
+    if (!this.#isFull()) this.#output?.beat();
     this.#timer = this.#clock.after(WATCH_LIMITS.pollMs, () => this.#tick());
   }
 
@@ -81,9 +88,9 @@ export class WatchStream {
     this.#followed.add(node);
     let next = 0;
     while (!this.#isOver && this.#watches.nodes().includes(node)) {
-      if (this.#response.writableNeedDrain && !(await this.#pause())) break;
+      if (this.#isFull() && !(await this.#pause())) break;
       try {
-        const answer = await this.#ask(node, this.#response.writableNeedDrain ? 'keep' : 'read');
+        const answer = await this.#ask(node, this.#isFull() ? 'keep' : 'read');
         this.#failing.delete(node);
         if (answer.isNew)
           this.#write([
@@ -143,7 +150,11 @@ export class WatchStream {
 
   #write(lines: readonly Line[]): void {
     if (this.#isOver || lines.length === 0) return;
-    this.#response.write(lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
+    this.#output?.write(lines);
+  }
+
+  #isFull(): boolean {
+    return this.#output?.isFull() === true;
   }
 
   /** A node that does not get this ends the watch by itself. */

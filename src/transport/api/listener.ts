@@ -1,4 +1,10 @@
-import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
+import {
+  createServer,
+  IncomingMessage,
+  type RequestListener,
+  type Server,
+  type ServerResponse,
+} from 'node:http';
 import type { Socket } from 'node:net';
 import type { FastifyInstance } from 'fastify';
 import type { MemoryAccount } from '../../base/memory/account.js';
@@ -13,6 +19,7 @@ import { TcpListener, type PeerConnection } from '../net/tcp-listener.js';
 import type { TlsSource } from '../net/tls-gate.js';
 import { inputOf } from '../net/connection-input.js';
 import { ChargedResponse } from './charged-response.js';
+import { requestsUpgradedAt, serveUpgrades } from './upgrades.js';
 
 const HTTP_LIMITS = { requestTimeout: 60_000, keepAliveTimeout: 72_000, maxHeaderSize: 32 * 1024 };
 
@@ -20,6 +27,8 @@ export interface ApiOptions extends BrowserSettings {
   readonly kindOfGet: (url: string) => GetKind;
   /** A drain waits for running requests. Leave it off where clients hold long polls or event streams. */
   readonly finishesRequests?: boolean;
+  /** The handler may take over the socket of a WebSocket request to this path. */
+  readonly webSocketPath?: string;
 }
 
 /** A low-traffic HTTP API: Node's HTTP server behind the browser guard, on sockets that a listener has accepted. */
@@ -30,11 +39,18 @@ export class ApiConnections {
 
   constructor(options: ApiOptions, serve: RequestListener) {
     const guard = browserGuard(options, options);
-    this.#http = createServer({ ...HTTP_LIMITS, ServerResponse: ChargedResponse }, (request, response) => {
+    const guarded: RequestListener = (request, response) => {
       if (options.finishesRequests === true) this.#responses.set(request.socket, response);
       guard(headRequestOf(request, response));
       if (!response.headersSent) serve(request, response);
-    });
+    };
+    const { webSocketPath } = options;
+    const requests = webSocketPath === undefined ? IncomingMessage : requestsUpgradedAt(webSocketPath);
+    this.#http = createServer(
+      { ...HTTP_LIMITS, IncomingMessage: requests, ServerResponse: ChargedResponse },
+      guarded,
+    );
+    if (webSocketPath !== undefined) serveUpgrades(this.#http, guarded);
   }
 
   serve(socket: Socket): PeerConnection {

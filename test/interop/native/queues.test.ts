@@ -74,6 +74,20 @@ describe('SendQueueMessage and ReceiveQueueMessages', () => {
     expect((await client.receive('q.order', { isPeek: true, max: 10 })).Messages).toEqual([]);
   });
 
+  it('store a batch that is longer than one of the core, in order', async () => {
+    const numbers = Array.from({ length: 20_000 }, (_, i) => String(i));
+    const reply = await client.sendBatch(
+      numbers.map((text) => ({ Channel: 'q.long', Body: Buffer.from(text) })),
+    );
+    expect([reply.HaveErrors, reply.Results.length]).toEqual([false, numbers.length]);
+    const received: string[] = [];
+    while (received.length < numbers.length)
+      received.push(
+        ...(await client.receive('q.long', { max: 1024 })).Messages.map((m) => m.Body.toString()),
+      );
+    expect(received).toEqual(numbers);
+  });
+
   it('waits for a first message and does not wait for more', async () => {
     const waiting = client.receive('q.wait', { max: 10, waitSeconds: 20 });
     await until(() => server.broker.queueStats('q.wait' as never)?.waiters === 1);

@@ -74,6 +74,13 @@ export const ADMIN_API: Protocol = {
       filtered('any $a', api(`GET ${path}`), ...filled),
     ),
     filtered('any $a EventsStore', api('GET logs'), ...logged),
+    filtered('any $a', api('GET /v1/stats/queues'), ...filled),
+    filtered('any $a EventsStore', api('GET /v1/stats/events_stores'), ...logged),
+    guarded(
+      'read $a',
+      failing(/needs a WebSocket/, api('GET /v1/stats/attach?channel=$a&kind=queue')),
+      ...filled,
+    ),
     filtered('any $a Queues|EventsStore', api('GET aliases'), ...filled, alias),
     filtered('any kafka.$a', api('GET subjects'), register),
     guarded('any kafka.$a', api('GET subjects/$a-value'), register),

@@ -6,7 +6,7 @@ import { ConfigError } from '../../../ops/config/load.js';
 import { strictPointProblems } from '../../../ops/config/test-api.js';
 import { readImports } from '../../import/imports.js';
 import { KNOWN_FORMATS } from '../../import/inputs.js';
-import type { ChartValues } from '../../kubemq/import/chart-values.js';
+import type { ChartValues } from '../../import/chart-values.js';
 import { addImportOptions, importRequestOf } from './import-options.js';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
 

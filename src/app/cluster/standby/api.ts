@@ -6,13 +6,14 @@ import {
   type ServerResponse,
 } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Duplex } from 'node:stream';
+import { pipeline, type Duplex } from 'node:stream';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import { createFastify } from '../../../transport/api/fastify.js';
 import { ApiListener, lazyApp } from '../../../transport/api/listener.js';
+import { isUpgrade } from '../../../transport/api/upgrades.js';
 import { ForwardedSocket } from '../../../transport/net/forwarded-socket.js';
 import { isSecure, peerNameOf } from '../../../transport/net/tls-gate.js';
-import { kindOfGet } from '../../../ops/api/security/browser-guard.js';
+import { ATTACH_PATH, kindOfGet } from '../../../ops/api/security/browser-guard.js';
 import type { Metrics } from '../../../ops/metrics.js';
 import { createStandbyMetrics, type StandbyMetricsSources } from '../../../ops/standby-metrics.js';
 import { STANDBY_LIMITS, type StandbyOptions } from './options.js';
@@ -115,8 +116,17 @@ export class StandbyApi {
     const upstream = httpRequest({
       method: request.method,
       path: request.url,
-      headers: { ...endToEnd(request.headers), connection: 'close' },
+      headers: {
+        ...endToEnd(request.headers),
+        ...(isUpgrade(request) ? { connection: 'upgrade', upgrade: 'websocket' } : { connection: 'close' }),
+      },
       createConnection: () => way,
+    });
+    upstream.once('upgrade', ({ headers }, _, rest) => {
+      const lines = Object.entries(headers).map(([name, value]) => `${name}: ${String(value)}\r\n`);
+      request.socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`);
+      request.socket.write(rest);
+      pipeline(request.socket, way, request.socket, () => way.destroy());
     });
     upstream.once('response', (answer) => {
       response.writeHead(answer.statusCode ?? 502, endToEnd(answer.headers));
@@ -181,7 +191,15 @@ function apiListener(
   const { connectionsMax } = STANDBY_LIMITS;
   const browserOrigins = security.browserAllowedOrigins;
   return new ApiListener(
-    { ...options, host, port: api.port, connectionsMax, browserOrigins, kindOfGet },
+    {
+      ...options,
+      host,
+      port: api.port,
+      connectionsMax,
+      browserOrigins,
+      kindOfGet,
+      webSocketPath: ATTACH_PATH,
+    },
     serve,
   );
 }

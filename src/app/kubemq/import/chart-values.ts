@@ -2,13 +2,11 @@
 import { ContentError } from '../../../input/files/problem.js';
 import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
 import type { Table } from '../../../input/schemas/read.js';
+import type { ChartValues } from '../../import/chart-values.js';
 import { SETTINGS } from '../../settings.js';
 import { clusterVariablesOf } from './cluster-variables.js';
 import { convertVariables, skippedNotes } from './convert-variables.js';
 import { fieldsOf, type Field } from './fields.js';
-
-/** Values of the chart, by their paths. */
-export type ChartValues = readonly (readonly [path: readonly string[], value: unknown])[];
 
 /** The operator's default. */
 const REPLICAS = 3;

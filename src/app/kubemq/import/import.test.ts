@@ -47,36 +47,41 @@ connectors:
   gcp: { colour: red }
 `;
 
-  it('becomes a configuration that serves the same, with a note for the rest', async () => {
-    const { code, out, error } = await run('import', written(SERVER));
-    expect(code, error).toBe(0);
-    const { config } = await readConfig({
-      flags: new Map(),
-      environment: {},
-      all: false,
-      file: written(out),
-    });
-    expect(config).toMatchObject({
-      api: { port: 8181 },
-      log: { level: 'warn' },
-      store: { maxRetention: 60 },
-      security: { certFilename: 'server.crt', keyFilename: 'server.key' },
-      authentication: { enable: true, jwtConfig: { key: 'a${b}', signatureType: 'HS256' } },
-      grpc: { enable: true, port: 50_001 },
-      rest: { enable: false, corsAllowMethods: 'GET,PUT' },
-      connectors: {
-        mqtt: { enable: true, mapping: 'kubemq', maxConnections: 1_000_000 },
-        amqp10: { defaultDialect: 'kubemq' },
-        aws: { credentials: [{ accessKeyId: 'shop', secretAccessKey: '0012' }] },
-      },
-    });
-    expect(Array.from(error.matchAll(/yaml: (.*): skipped: /g), ([, places]) => places)).toEqual([
-      'store.storepath',
-      'broker.readbuffersize, broker.writebuffersize',
-      'connectors.mcp.enable',
-      'connectors.gcp.colour',
-    ]);
-  });
+  // The first import loads the code of every format.
+  it(
+    'becomes a configuration that serves the same, with a note for the rest',
+    { timeout: 120_000 },
+    async () => {
+      const { code, out, error } = await run('import', written(SERVER));
+      expect(code, error).toBe(0);
+      const { config } = await readConfig({
+        flags: new Map(),
+        environment: {},
+        all: false,
+        file: written(out),
+      });
+      expect(config).toMatchObject({
+        api: { port: 8181 },
+        log: { level: 'warn' },
+        store: { maxRetention: 60 },
+        security: { certFilename: 'server.crt', keyFilename: 'server.key' },
+        authentication: { enable: true, jwtConfig: { key: 'a${b}', signatureType: 'HS256' } },
+        grpc: { enable: true, port: 50_001 },
+        rest: { enable: false, corsAllowMethods: 'GET,PUT' },
+        connectors: {
+          mqtt: { enable: true, mapping: 'kubemq', maxConnections: 1_000_000 },
+          amqp10: { defaultDialect: 'kubemq' },
+          aws: { credentials: [{ accessKeyId: 'shop', secretAccessKey: '0012' }] },
+        },
+      });
+      expect(Array.from(error.matchAll(/yaml: (.*): skipped: /g), ([, places]) => places)).toEqual([
+        'store.storepath',
+        'broker.readbuffersize, broker.writebuffersize',
+        'connectors.mcp.enable',
+        'connectors.gcp.colour',
+      ]);
+    },
+  );
 
   it("is read in Community's form too, whose APIs are on without a switch", async () => {
     const { out, error } = await run(

@@ -3,7 +3,8 @@ import type { ForeignFile, ImportedFile } from '../../../connectors/kit/importer
 import { KUBEMQ_CONFIG } from '../../../input/files/other-formats.js';
 import { asText } from '../../../input/files/scalars.js';
 import { isTable, type Table } from '../../../input/schemas/read.js';
-import { chartValuesOf, type ChartValues } from './chart-values.js';
+import type { ChartValues } from '../../import/chart-values.js';
+import { chartValuesOf } from './chart-values.js';
 import { importConfigFile } from './config-file.js';
 
 /** The top of KubeMQ's chart values has at least one of the first keys, and more of all these than of others. */

@@ -142,7 +142,7 @@ class SenderLink {
     };
     const count = this.#batch.push({ message: queued, delivery });
     if (count === 1) process.nextTick(() => this.#flush());
-    else if (count === NATIVE_LIMITS.batchMessagesMax) this.#flush();
+    else if (count === NATIVE_LIMITS.storedAtOnceMax) this.#flush();
   }
 
   #flush(): void {

@@ -11,7 +11,7 @@ import { requireNeeds } from '../../kit/access/declarations.js';
 import { NATIVE_RIGHTS } from '../rights.js';
 
 /**
- * Shared by the three send methods. It validates every message, stores the valid ones as one batch
+ * Shared by the three send methods. It validates every message, stores the valid ones
  * and returns a result for each. Missing queues are created. Rejects when the broker is
  * `unavailable` or `draining`.
  */
@@ -47,7 +47,7 @@ export async function sendQueueMessages(
   if (outgoing.length === 0) return results;
   let outcomes: readonly SendOutcome[];
   try {
-    outcomes = await service.broker.send(outgoing, { createMissing: true, quotas: 'each' });
+    outcomes = await store(service, outgoing);
   } catch (caught) {
     for (const place of places) reportRefused(service, messages[place] as QueueMessage, caught);
     throw caught;
@@ -63,6 +63,28 @@ export async function sendQueueMessages(
     results[place] = sendResult(message, outcome);
   }
   return results;
+}
+
+function store(
+  { broker }: NativeService,
+  outgoing: readonly OutgoingMessage[],
+): Promise<readonly SendOutcome[]> {
+  const send = (part: readonly OutgoingMessage[]): Promise<readonly SendOutcome[]> =>
+    broker.send(part, { createMissing: true, quotas: 'each' });
+  const size = NATIVE_LIMITS.storedAtOnceMax;
+  if (outgoing.length <= size) return send(outgoing);
+  const parts = Array.from({ length: Math.ceil(outgoing.length / size) }, (_, i) =>
+    outgoing.slice(i * size, (i + 1) * size),
+  );
+  // The parts start together, so that a later request of the stream cannot come between them.
+  return Promise.allSettled(parts.map(send)).then((results) => {
+    if (results.every((result) => result.status === 'rejected')) throw results[0]?.reason;
+    return results.flatMap((result, i) =>
+      result.status === 'fulfilled'
+        ? result.value
+        : (parts[i] ?? []).map((): SendOutcome => ({ ok: false, error: BrokerError.from(result.reason) })),
+    );
+  });
 }
 
 function refusalOf({ client }: NativeService, message: QueueMessage): BrokerError | undefined {

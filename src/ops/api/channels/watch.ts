@@ -1,12 +1,15 @@
+import type { ServerResponse } from 'node:http';
 import * as v from 'valibot';
 import type { IdSource } from '../../../base/ids.js';
+import type { Client } from '../../../core/access/gatekeeper.js';
 import { CHANNEL_NAME_BYTES_MAX } from '../../../core/channel-name.js';
 import { checkPattern } from '../../watch/names.js';
-import { WatchStream } from '../../watch/watch-stream.js';
+import { WatchStream, type WatchOutput } from '../../watch/watch-stream.js';
 import type { Watches } from '../../watch/watches.js';
 import type { ApiClients } from '../requests/clients.js';
 import type { EventStreams } from './event-streams.js';
 import { readBody } from '../messages/message-json.js';
+import type { Json } from '../responses/json.js';
 import type { Routes } from '../security/declared-routes.js';
 
 export const watchQuery = v.object({
@@ -17,27 +20,46 @@ export const watchQuery = v.object({
   ),
 });
 
-interface Parts {
+export interface WatchParts {
   readonly watches: Watches;
   readonly streams: EventStreams;
   readonly ids: IdSource;
 }
 
-export function watchRoute(app: Routes, clients: ApiClients, { watches, streams, ids }: Parts): void {
+/** Rejects if the client may not watch. The caller must then call the stream's `begin` or `leave`. */
+export async function startWatch(
+  pattern: string,
+  client: Client,
+  { watches, ids }: WatchParts,
+): Promise<{ readonly stream: WatchStream; readonly warnings: readonly string[] }> {
+  const nameWarnings = await checkPattern(pattern, client, watches.parts);
+  const stream = new WatchStream(watches, { id: ids.uuid(), pattern, clientId: client.principal }, client);
+  return { stream, warnings: [...nameWarnings, ...(await stream.start())] };
+}
+
+export function watchRoute(app: Routes, clients: ApiClients, parts: WatchParts): void {
   app.get('/api/v1/watch', { exposeHeadRoute: false }, async (request, reply) => {
-    const { channel: pattern } = readBody(watchQuery, request.query);
-    const client = clients.clientOf(request);
-    const nameWarnings = await checkPattern(pattern, client, watches.parts);
-    const watch = { id: ids.uuid(), pattern, clientId: client.principal };
-    const stream = new WatchStream(watches, watch, client, reply.raw);
-    const nodeWarnings = await stream.start();
+    const { channel } = readBody(watchQuery, request.query);
+    const { stream, warnings } = await startWatch(channel, clients.clientOf(request), parts);
     reply.hijack();
     // The client may have left meanwhile, and its `close` event would then never come.
     if (reply.raw.destroyed) {
       stream.leave();
       return;
     }
-    stream.begin([...nameWarnings, ...nodeWarnings]);
-    streams.track(request, reply.raw, stream);
+    reply.raw.writeHead(200, { 'content-type': 'application/x-ndjson; charset=utf-8' });
+    stream.begin(outputOf(reply.raw), warnings);
+    parts.streams.track(request, reply.raw, stream);
   });
+}
+
+function outputOf(response: ServerResponse): WatchOutput {
+  return {
+    isFull: () => response.writableNeedDrain,
+    onDrain: (listener) => void response.on('drain', listener),
+    beat: () => void response.write('\n'),
+    write: (lines) => void response.write(lines.map((line) => `${JSON.stringify(line)}\n`).join('')),
+    end: ({ kind, message }) =>
+      void response.end(`${JSON.stringify({ error: kind, message } satisfies Json<'Error'>)}\n`),
+  };
 }

@@ -8,6 +8,7 @@ export * from './protocols.js';
 export * from './records.js';
 export * from './resources.js';
 export * from './security.js';
+export * from './stats.js';
 export * from './subjects.js';
 export * from './testing.js';
 export * from './traces.js';

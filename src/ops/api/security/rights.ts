@@ -184,6 +184,9 @@ export const ADMIN_RIGHTS = {
   'GET /api/v1/captures': { needs: FILTERED, audit: 'read' },
   'DELETE /api/v1/captures': { needs: FILTERED, audit: 'change' },
   'GET /api/v1/watch': { needs: FILTERED, audit: 'read', detail: showing('channel') },
+  'GET /v1/stats/attach': { needs: FILTERED, audit: 'read', detail: showing('channel') },
+  'GET /v1/stats/queues': LIST,
+  'GET /v1/stats/events_stores': LIST,
   'GET /api/v1/trace': { needs: FILTERED, audit: 'read', detail: showing('channel', 'messageId') },
   'PUT /api/v1/trace/settings': {
     ...ADMINISTER_AUDITED,

@@ -90,6 +90,23 @@ export type ChannelList = {
   readonly channels: ReadonlyArray<Channel>;
   /** The list was cut. Use a longer prefix. */ readonly more: boolean;
 };
+export type ChannelStatsList = {
+  /** Always false. A failure has an error status. */ readonly error: boolean;
+  readonly error_string: string;
+  readonly data: {
+    /** The time of the response, in RFC 3339. */ readonly now: string;
+    /** The number of channels in `queues`. */ readonly total: number;
+    /** The same number. */ readonly total_queues: number;
+    readonly queues: ReadonlyArray<{
+      readonly name: string;
+      /** The stored messages, in every state. */ readonly messages: number;
+      readonly bytes: number;
+      readonly first_sequence: number;
+      readonly last_sequence: number;
+      /** Consumers, and receives that wait. */ readonly subscribers: number;
+    }>;
+  };
+};
 export type Clock = {
   /** Message time. Unix time in milliseconds. */ readonly now: number;
 };
