@@ -7,7 +7,7 @@ import type { History } from '../rig/history/history.js';
 import type { Patience } from '../rig/patience.js';
 import type { Random } from '../support/harness/random.js';
 
-export const PROTOCOLS = ['amqp', 'kafka', 'kafka-acls', 'mqtt', 'migration'] as const;
+export const PROTOCOLS = ['amqp', 'kafka', 'kafka-acls', 'mqtt', 'migration', 'pubsub'] as const;
 export type Protocol = (typeof PROTOCOLS)[number];
 
 export interface AnyStep {
