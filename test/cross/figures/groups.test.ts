@@ -151,7 +151,8 @@ describe('an ordered queue', () => {
     const taken = await take(consumer, 1);
     await consumer.release(taken[0]!.key === ANN ? taken : await take(consumer, 1));
     expect(await statsOf(stage)).toMatchObject({ blocked: 1, delayed: 1 });
-    expect((await groupsOf(api, pubSub.channelOf(name))).groups).toMatchObject([
+    const { channelOf } = pubSub;
+    expect((await groupsOf(api, channelOf(name))).groups).toMatchObject([
       { id: ANN, blocked: 1, held: { state: 'delayed', until: stage.now() + 60_000 } },
     ]);
   });
