@@ -64,6 +64,14 @@ const STALL_REMEDIES: Readonly<Record<FactsByCode['consumer-stalled']['cause'], 
   },
 };
 
+const OBSTACLE_WORDS = {
+  'group-blocked': { state: 'a group is blocked', repair: 'Unblock that group' },
+  'consumer-stalled': { state: 'a consumer is stalled', repair: 'Repair that consumer' },
+};
+
+/** Each subscriber of a log reads all of it, so more subscribers do not help. */
+const SPEED_UP_SUBSCRIBER = 'Make that client faster';
+
 const DROP_ADVICE: Partial<Record<DropReason, string>> = {
   expired: 'Add consumers, or raise the time to live.',
   retention: 'Start or add consumers, or raise the retention.',
@@ -137,9 +145,9 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
       const who = `member '${member.clientId}' at ${member.host} ${isHeld ? 'holds' : 'has not finished'} that record`;
       return `For ${lasted}, ${partitionOf(facts)} has been blocked at offset ${offset}, with a lag of ${waiting}: ${who}.`;
     },
-    remedy: () => ({
-      advice:
-        "Check that member, and restart it if it hangs. If it fails on the record, stop the group's members and reset the offset past it.",
+    // A member of a consumer group keeps its partitions when its connections close.
+    remedy: ({ isHeld }) => ({
+      advice: `Check that member. If it hangs, ${isHeld ? 'close its connections, which releases its records' : 'restart it'}. If it fails on the record, stop the group's members and reset the offset past it.`,
       action: 'reset-offsets',
     }),
   },
@@ -153,16 +161,26 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
     ofQueue: QueueFallingBehind,
     ofPartition: PartitionFallingBehind,
     ofSubscriber: SubscriberFallingBehind,
-    sentence({ place, consumer, waiting, growthPerMinute, consumedPerMinute, forecast }, { client, lasted }) {
+    sentence(facts, { client, lasted }) {
+      const { place, consumer, waiting, growthPerMinute, consumedPerMinute, forecast, cause } = facts;
+      const growth = `The backlog of ${messages(waiting)} grows by ${growthPerMinute} a minute`;
+      const warning = forecast === undefined ? '' : ` ${warningOf(forecast)}`;
+      if (cause !== undefined) return `${growth}, while ${OBSTACLE_WORDS[cause].state}.${warning}`;
       const where = place === undefined ? '' : ` in ${partitionOf(place)}`;
       const [who, finish] =
         consumer === undefined
           ? [`Its consumers have been falling behind${where} for ${lasted}`, 'they finish']
           : [`For ${lasted}, ${client} has been falling behind`, 'it reads'];
-      const pace = `The backlog of ${messages(waiting)} grows by ${growthPerMinute} a minute, while ${finish} ${consumedPerMinute}.`;
-      return `${who}. ${pace}${forecast === undefined ? '' : ` ${warningOf(forecast)}`}`;
+      return `${who}. ${growth}, while ${finish} ${consumedPerMinute}.${warning}`;
     },
-    remedy: () => ({ advice: 'Add consumers or make them faster, or slow the senders down.' }),
+    remedy({ cause, consumer, forecast }) {
+      if (cause !== undefined && forecast !== undefined)
+        return {
+          advice: `${OBSTACLE_WORDS[cause].repair} first. To gain time, raise the ${forecast.limit}.`,
+        };
+      const speedUp = consumer === undefined ? 'Add consumers or make them faster' : SPEED_UP_SUBSCRIBER;
+      return { advice: `${speedUp}, or slow the senders down.` };
+    },
   },
   'messages-dropped': {
     ofQueue: QueueDrops,
@@ -182,9 +200,13 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
         ? `It has deleted ${messages(count)} that ${client} had not read.`
         : `Before the group had finished them, ${count} records were deleted from ${partitionOf(place)}.`;
     },
-    remedy: ({ reason }) => ({
-      advice: DROP_ADVICE[reason] ?? 'Turn on tracing, which says what has happened to each message.',
-    }),
+    remedy({ reason, place, outside }) {
+      if (reason === 'log-retention' && place === undefined && outside === undefined)
+        return { advice: `${SPEED_UP_SUBSCRIBER}, or raise the retention.` };
+      return {
+        advice: DROP_ADVICE[reason] ?? 'Turn on tracing, which says what has happened to each message.',
+      };
+    },
   },
   'senders-refused': {
     ofQueue: FullQueue,
@@ -208,7 +230,7 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
       `For ${lasted}, every delivery to ${target} has failed, with ${messages(waiting)} waiting. The last error: ${withStop(error)}`,
     remedy: () => ({
       advice:
-        'Check the target and its log, or correct its address. Messages that still wait are then delivered.',
+        'Check the target and its log. Once it works again, it gets the messages that still wait. If it is the wrong target, set up the delivery again with the right one.',
     }),
   },
   'group-rebalancing': {

@@ -12,7 +12,7 @@ interface BaseFacts extends NamedConsumer {
   readonly waiting?: number;
   readonly messageId?: string | undefined;
   readonly group?: string | undefined;
-  /** Of a client that has no lasting connection. */
+  /** Of a client that has no lasting connection, or several, as a group's member does. */
   readonly address?: string;
 }
 
@@ -56,6 +56,8 @@ export interface FactsByCode {
     readonly growthPerMinute: number;
     readonly consumedPerMinute: number;
     readonly forecast: Forecast | undefined;
+    /** The queue's other problem that explains the growth. There is always a `forecast` then. */
+    readonly cause?: 'group-blocked' | 'consumer-stalled' | undefined;
   };
   'messages-dropped': BaseFacts & {
     /** For a drop outside a user's queue. `channel` is absent where only a trace can tell. */

@@ -9,6 +9,12 @@ import { Patience, type QueueJudge, type QueueMoment } from './judges/judge.js';
 import { Rhythm } from './rhythm.js';
 import { worstOf, type Rounds } from './rounds.js';
 
+/** `falling-behind` is judged last, because the other findings may explain a growth. */
+const JUDGING_ORDER: readonly WatchedCode[] = [
+  ...WATCHED_CODES.filter((code) => code !== 'falling-behind'),
+  'falling-behind',
+];
+
 export type SampledPartition = Pick<
   OpenBroker,
   'channelNames' | 'sampleQueue' | 'idOf' | 'sampleSubscribers' | 'logStats' | 'readLog'
@@ -92,12 +98,16 @@ function judgeQueue(record: QueueRecord, queue: QueueSample, now: number): reado
   const isEmpty = isQuiet(queue);
   const judges = record.judges ?? (isEmpty ? [] : newJudges());
   record.judges = isEmpty ? undefined : judges;
-  const moment = { now, queue, before, patience, groupTerm };
-  const findings: Finding[] = [];
-  for (const [code, judge] of judges)
-    for (const facts of judge.judge(moment))
-      findings.push({ code, subject: queueKey(channel), source: { kind: 'queue', channel }, facts });
-  return worstOf(findings.filter((one) => !isExplained(one, findings)));
+  let moment: QueueMoment = { now, queue, before, patience, groupTerm, found: [] };
+  for (const [code, judge] of judges) {
+    const judged = judge.judge(moment);
+    if (judged.length === 0) continue;
+    const all = [...moment.found];
+    for (const facts of judged)
+      all.push({ code, subject: queueKey(channel), source: { kind: 'queue', channel }, facts });
+    moment = { ...moment, found: all.filter((one) => !isExplained(one, all)) };
+  }
+  return worstOf(moment.found);
 }
 
 /** A consumer that is stalled on one message needs no mention of its own if that message blocks a group. */
@@ -114,7 +124,7 @@ function isQuiet({ ready, inFlight, dropped, lastRefusal }: QueueSample): boolea
 }
 
 function newJudges(): NonNullable<QueueRecord['judges']> {
-  return WATCHED_CODES.flatMap((code) => {
+  return JUDGING_ORDER.flatMap((code) => {
     const Judge = WATCHED[code].ofQueue;
     return Judge === undefined ? [] : [[code, new Judge()] as const];
   });

@@ -68,7 +68,9 @@ describe('a failing delivery', () => {
     const scene = newScene();
     const incident = await webhook(scene);
     const seen = await scene.steps(4, incident.meanwhile);
-    const { related } = seen.find(({ code }) => code === 'delivery-failing')!;
+    const { related, advice } = seen.find(({ code }) => code === 'delivery-failing')!;
+    // Its endpoint cannot be edited.
+    expect(advice).not.toMatch(/correct|edit|change/i);
     expect(await scene.api.get(related!.kind, related!.id)).toMatchObject({
       problems: [{ code: 'delivery-failing' }],
     });

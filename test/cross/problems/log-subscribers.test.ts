@@ -46,6 +46,7 @@ describe("a stream's consumer", () => {
     expect(found[0]!.message).toMatch(
       /has been falling behind.* the retention will begin to drop messages in about/,
     );
+    expect(found[0]!.advice).toMatch(/^Make that client faster/);
     await receiver.close();
     expect(await scene.step()).toEqual([]);
   });
@@ -59,6 +60,7 @@ describe("a stream's consumer", () => {
     const found = await scene.step();
     expect(found).toMatchObject([{ code: 'messages-dropped' }]);
     expect(found[0]!.message).toMatch(/deleted 3 messages that consumer .* had not read/);
+    expect(found[0]!.advice).toMatch(/^Make that client faster/);
     expect((await scene.steps(3)).length).toBeLessThan(3);
   });
 

@@ -13,11 +13,11 @@ function placesOf(
   { kind, id }: Subject,
 ): readonly (readonly [string, string])[] {
   const places: [string, string][] = [];
-  if (action === 'close-connection' && connection)
-    places.push(['Open the connection', linkTo('connections', connection.id)]);
-  if (address) places.push(['Open its connections', linkTo('connections', '', { search: address })]);
-  if (code === 'messages-dropped' && consumer)
-    places.push(['Open its connections', linkTo('connections', '', { search: consumer })]);
+  if (connection) places.push(['Open the connection', linkTo('connections', connection.id)]);
+  // For these codes, `consumer` is a client id, which is also the name of the client's connections.
+  const isNamed = (code === 'messages-dropped' || code === 'partition-blocked') && Boolean(consumer);
+  const search = isNamed ? consumer : address;
+  if (search && !connection) places.push(['Open its connections', linkTo('connections', '', { search })]);
   if (related) places.push(['Open the subscription', linkTo(related.kind, related.id)]);
   if (id === undefined) return places;
   if (code === 'group-blocked') places.push(['Open the group', groupsLink({ kind, id }, groupId)]);

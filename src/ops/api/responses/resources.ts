@@ -83,7 +83,7 @@ export const Problem = object({
   waiting: v.optional(integer('The messages that wait.')),
   consumer: v.optional(text("The consumer that the message names, or a member's client id.")),
   connection: v.optional(ConsumerConnection),
-  address: v.optional(text('The IP address of a client that keeps reconnecting.')),
+  address: v.optional(text('The IP address of a client that keeps reconnecting, or of a member of a group.')),
   messageId: v.optional(
     text('The message that blocks its group, or keeps coming back. Absent if it is only on disk.'),
   ),

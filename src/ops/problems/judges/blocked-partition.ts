@@ -40,6 +40,7 @@ export class BlockedPartition implements PartitionJudge<Facts> {
       offset: observation.waitingOffset,
       member: partition.member,
       consumer: partition.member.clientId,
+      address: partition.member.host,
       isHeld: partition.lease !== undefined,
       since,
       waiting: lag,

@@ -1,5 +1,5 @@
 import type { DeadLetterReason, QueueSettings } from '../../../core/queue-types.js';
-import type { FactsByCode, Forecast } from '../findings.js';
+import type { FactsByCode, Finding, Forecast } from '../findings.js';
 import {
   PATIENCE_MS,
   type PartitionJudge,
@@ -19,6 +19,11 @@ const BACKLOG_MS_MIN = 60_000;
 const NEAR_MS = 600_000;
 /** The growth must be this many standard deviations of what random arrivals and departures would give. */
 const DEVIATIONS_MIN = 3;
+/** A backlog is shrinking once it has fallen this many times as far as in any dip that it has recovered from. */
+const DIP_FACTOR = 2;
+/** A stall or a block explains a growth if it holds up this share of it. */
+const EXPLAINED_SHARE_MIN = 0.5;
+const OBSTACLES = ['group-blocked', 'consumer-stalled'] as const;
 const MINUTE_MS = 60_000;
 
 interface Point {
@@ -31,14 +36,36 @@ interface Point {
 /** Messages for each millisecond. */
 interface Pace {
   readonly since: number;
+  /** The backlog at `since`. */
+  readonly firstBacklog: number;
   readonly growth: number;
   readonly consumed: number;
+}
+
+/** Tells a backlog that has begun to shrink from one that grows in bursts, with a dip after each. */
+class Peak {
+  #backlog = 0;
+  #dip = 0;
+  #recoveredDip = 0;
+
+  /** Must see every sample. */
+  isShrinkingAt(backlog: number): boolean {
+    if (backlog > this.#backlog) {
+      this.#backlog = backlog;
+      this.#recoveredDip = Math.max(this.#recoveredDip, this.#dip);
+      this.#dip = 0;
+    }
+    const fall = this.#backlog - backlog;
+    this.#dip = Math.max(this.#dip, fall);
+    return fall > DIP_FACTOR * this.#recoveredDip;
+  }
 }
 
 /** The last few points of a backlog that has grown all the time while it was consumed. */
 class Trend {
   #points: Point[] = [];
-  #since = 0;
+  #start: Point | undefined;
+  #peak = new Peak();
 
   /** Undefined unless the backlog grows steadily, and by more than chance. */
   paceAt(point: Point): Pace | undefined {
@@ -46,28 +73,46 @@ class Trend {
     if (last === undefined || point.backlog === 0 || point.at - last.at >= PATIENCE_MS / PERIODS) {
       const isRising = last !== undefined && point.backlog > last.backlog && point.consumed > last.consumed;
       this.#points = isRising ? [...this.#points.slice(-PERIODS), point] : [point];
-      if (!isRising) this.#since = point.at;
+      if (!isRising) {
+        this.#start = point;
+        this.#peak = new Peak();
+      }
     }
+    if (this.#peak.isShrinkingAt(point.backlog)) return undefined;
+    const start = this.#start;
     const first = this.#points[0];
     const newest = this.#points[PERIODS];
-    if (first === undefined || newest === undefined) return undefined;
+    if (start === undefined || first === undefined || newest === undefined) return undefined;
     const growth = newest.backlog - first.backlog;
     const consumed = newest.consumed - first.consumed;
     if (growth < DEVIATIONS_MIN * Math.sqrt(growth + 2 * consumed)) return undefined;
     const ms = newest.at - first.at;
-    return { since: this.#since, growth: growth / ms, consumed: consumed / ms };
+    return { since: start.at, firstBacklog: start.backlog, growth: growth / ms, consumed: consumed / ms };
   }
 }
 
-/** Finds that a queue's consumers work, but more slowly than its senders. */
+/**
+ * Finds that a queue's consumers work, but more slowly than its senders. A growth that a stall or a block explains is reported only
+ * to announce a limit.
+ */
 export class QueueFallingBehind implements QueueJudge<Facts> {
-  readonly #trend = new Trend();
+  #trend = new Trend();
+  #wasExplained = false;
 
-  judge({ now, queue }: QueueMoment): readonly Facts[] {
+  judge({ now, queue, found }: QueueMoment): readonly Facts[] {
+    // The growth during a stall or a block says nothing about the consumers' pace after it.
+    if (this.#wasExplained && !found.some(({ code }) => OBSTACLES.some((one) => one === code))) {
+      this.#trend = new Trend();
+      this.#wasExplained = false;
+    }
     const { ready, acknowledged, settings, limited } = queue;
     const pace = this.#trend.paceAt({ at: now, backlog: ready, consumed: acknowledged });
     if (pace === undefined) return [];
+    const cause = obstacleBehind(ready - pace.firstBacklog, found);
+    this.#wasExplained = cause !== undefined;
     const ageMs = now - queue.oldestEnqueuedAt();
+    // Nothing is consumed from a blocked group, so its messages age with the clock.
+    const agingPace = cause === 'group-blocked' ? { ...pace, consumed: 0 } : pace;
     const whenFull = settings.overflow === 'drop-head' ? effectOf(settings, 'overflow') : 'refuse';
     const messagesOf = (bytes: number): number => (bytes * limited.ready) / limited.readyBytes;
     // Groups with names of their own have their own length limits.
@@ -84,15 +129,24 @@ export class QueueFallingBehind implements QueueJudge<Facts> {
       {
         limit: 'time to live',
         effect: effectOf(settings, 'expired'),
-        inMs: msToAge(settings.messageTtlMs, ageMs, pace),
+        inMs: msToAge(settings.messageTtlMs, ageMs, agingPace),
       },
-      { limit: 'retention', effect: 'drop', inMs: msToAge(settings.retentionMs, ageMs, pace) },
+      { limit: 'retention', effect: 'drop', inMs: msToAge(settings.retentionMs, ageMs, agingPace) },
     ]);
-    return facts === undefined ? [] : [facts];
+    if (facts === undefined || (cause !== undefined && facts.forecast === undefined)) return [];
+    return [{ ...facts, cause }];
   }
 }
 
-/** The same for a reader in one partition. */
+/** The problem that holds up enough messages to explain that the backlog has grown by `growth`. */
+function obstacleBehind(growth: number, found: readonly Finding[]): Facts['cause'] {
+  return OBSTACLES.find((code) => {
+    const heldUp = found.reduce((sum, one) => sum + (one.code === code ? (one.facts.waiting ?? 0) : 0), 0);
+    return heldUp > 0 && heldUp >= EXPLAINED_SHARE_MIN * growth;
+  });
+}
+
+/** The same for a reader in one partition. A blocked partition has no trend, because nothing is consumed there. */
 export class PartitionFallingBehind implements PartitionJudge<Facts> {
   readonly #trend = new Trend();
 

@@ -7,7 +7,7 @@ import {
   type SubscriberSample,
 } from '../../../core/progress-types.js';
 import type { NamedConsumer } from '../../../core/waiting-types.js';
-import type { RefusalFacts } from '../findings.js';
+import type { Finding, RefusalFacts } from '../findings.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type {
   ClientFailure,
@@ -54,6 +54,8 @@ export interface QueueMoment {
   readonly before: Pick<QueueSample, 'delivered' | 'acknowledged' | 'deadLettered' | 'renewed' | 'dropped'>;
   readonly patience: Patience;
   readonly groupTerm: string;
+  /** What the earlier judges have found in this sample. The judge of `falling-behind` is the last. */
+  readonly found: readonly Finding[];
 }
 
 export interface PartitionMoment {

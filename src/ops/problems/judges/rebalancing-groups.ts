@@ -15,7 +15,7 @@ export class RebalancingGroups implements NodeJudge<Facts> {
       .update(memberFailures, now)
       .map(({ last: { place, name, host, reason }, since }) => ({
         place,
-        facts: { consumer: name, host, reason, since },
+        facts: { consumer: name, address: host, host, reason, since },
       }));
   }
 }

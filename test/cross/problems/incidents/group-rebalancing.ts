@@ -12,7 +12,7 @@ function repeating(
     new RegExp(`'${consumer}' at 127.0.0.1 has kept making the group rebalance.* ${reason}`),
   );
   return {
-    expected: { resource: { kind: 'kafka-group' }, consumer, message },
+    expected: { resource: { kind: 'kafka-group' }, consumer, address: '127.0.0.1', message },
     meanwhile,
     repair: () => scene.step(),
   };

@@ -1,4 +1,5 @@
 import { expect } from 'vitest';
+import type { Json } from '../../../../src/ops/api/responses/json.js';
 import { kafka } from '../../../rig/clients/kafka.js';
 import { bodies, LEASE_MS, take } from '../scene.js';
 import { saying, open, type Cause, type Row } from './incident.js';
@@ -13,6 +14,7 @@ const notCommitting: Cause = async (scene) => {
     expected: {
       waiting: 3,
       action: 'reset-offsets',
+      address: '127.0.0.1',
       message: saying(/partition 0 of .* at offset 1,.* at 127\.0\.0\.1/),
     },
     repair: () => consumer.ack(records),
@@ -44,12 +46,21 @@ const holdingShareMember: Cause = async (scene) => {
   await sender.send(scene.name, bodies(5));
   expect(await other.fetch()).toBe('');
   return {
-    expected: { consumer: 'holding-app', waiting: 6, message: saying(/offset 0,.*holds that record/) },
-    repair: () =>
-      holder
-        .ack(0, 0, 'accept')
-        .then(() => other.fetch())
-        .then(() => other.ack(100, 104, 'accept')),
+    expected: {
+      consumer: 'holding-app',
+      waiting: 6,
+      message: saying(/offset 0,.*holds that record/),
+      advice: saying(/close its connections/),
+    },
+    async repair() {
+      const path = 'connections?search=holding-app';
+      const { connections } = await scene.api.call<Json<'ConnectionList'>>('GET', path);
+      for (const { id } of connections) await scene.api.call('DELETE', `connections/${id}`);
+      await expect.poll(() => other.fetch(), { timeout: 60_000 }).toMatch(/^0-0#/);
+      expect(await other.ack(0, 0, 'accept')).toBe('NONE');
+      await other.fetch();
+      await other.ack(100, 104, 'accept');
+    },
   };
 };
 

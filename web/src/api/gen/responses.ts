@@ -543,7 +543,7 @@ export type Problem = {
   /** The messages that wait. */ readonly waiting?: number;
   /** The consumer that the message names, or a member's client id. */ readonly consumer?: string;
   readonly connection?: ConsumerConnection;
-  /** The IP address of a client that keeps reconnecting. */ readonly address?: string;
+  /** The IP address of a client that keeps reconnecting, or of a member of a group. */ readonly address?: string;
   /** The message that blocks its group, or keeps coming back. Absent if it is only on disk. */ readonly messageId?: string;
   /** That message's group, ordering key or session. */ readonly groupId?: string;
   /** The subscription that has the problem, where it is shown for its topic. */ readonly related?: {
@@ -568,7 +568,7 @@ export type ProblemList = {
     /** The messages that wait. */ readonly waiting?: number;
     /** The consumer that the message names, or a member's client id. */ readonly consumer?: string;
     readonly connection?: ConsumerConnection;
-    /** The IP address of a client that keeps reconnecting. */ readonly address?: string;
+    /** The IP address of a client that keeps reconnecting, or of a member of a group. */ readonly address?: string;
     /** The message that blocks its group, or keeps coming back. Absent if it is only on disk. */ readonly messageId?: string;
     /** That message's group, ordering key or session. */ readonly groupId?: string;
     /** The subscription that has the problem, where it is shown for its topic. */ readonly related?: {
