@@ -2,7 +2,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import type { BrokerError } from '../../../core/errors.js';
 import type { Delivery } from '../../../core/queue-types.js';
 import { ConsumerSource, fixedWindow } from '../../kit/delivery/consumer-source.js';
-import { DeliveryLoop } from '../../kit/delivery/delivery-loop.js';
+import { DeliveryLoop, RECOVERY_MS } from '../../kit/delivery/delivery-loop.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import { findEntity, type Entity } from '../entities/entity.js';
 import { channelOf, DEAD_LETTERS, ENTITY_KIND } from '../entities/names.js';
@@ -13,6 +13,8 @@ import { targetOfQueue } from '../../kit/delivery/target-failures.js';
 /** The messages of one queue, and their bytes, that are being moved at once. */
 const WINDOW = 200;
 const WINDOW_BYTES = 8 * 2 ** 20;
+/** After a refusal, a queue forwards nothing until every refused message is back in its place, so that none overtakes another. */
+const PAUSE_MS = RECOVERY_MS + 100;
 
 /** The queue of a topic, or a queue or dead-letter queue that forwards. */
 interface Source {
@@ -52,8 +54,9 @@ export function forwardingLoops(context: ServerContext, forwarder: Forwarder): S
 function startLoop(
   { ownBroker: broker, clock, events, log }: ServerContext,
   forwarder: Forwarder,
-  { entity: { key, id }, channel }: Source,
+  { entity: { key, id, kind }, channel }: Source,
 ): DeliveryLoop<Delivery> {
+  let pausedUntil = 0;
   const warn = (error: BrokerError): void => {
     if (error.kind !== 'not-found')
       log.warn('Failed to move a Service Bus message on; it will be tried again', { channel, error });
@@ -64,11 +67,15 @@ function startLoop(
     source: new ConsumerSource({
       broker,
       clock,
-      window: fixedWindow(WINDOW),
+      window: { ...fixedWindow(WINDOW), pausedUntil: () => pausedUntil },
       bytesMax: WINDOW_BYTES,
       request: () => ({ channel, dispatchMode: { kind: 'lease', leaseMs: 0 }, consumer: 'forwarding' }),
       onConsumeError: warn,
-      onAttemptError: warn,
+      onAttemptError(error) {
+        // A topic's other messages may be for other subscriptions, so they go on.
+        if (kind !== 'topic') pausedUntil = clock.now() + PAUSE_MS;
+        warn(error);
+      },
     }),
     deliver: async (delivery) => {
       const entity = findEntity(broker.registry, key);
