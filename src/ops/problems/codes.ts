@@ -77,7 +77,8 @@ const DROP_ADVICE: Partial<Record<DropReason, string>> = {
   retention: 'Start or add consumers, or raise the retention.',
   'log-retention': 'Add consumers or make them faster, or raise the retention.',
   overflow: 'The queue is full. Add consumers, raise its length limit, or give it a dead-letter queue.',
-  'queue-full': 'The queue is full, and refuses new messages. Add consumers, or raise its length limit.',
+  'queue-full':
+    'The queue is full, and refuses new messages. A sender that waits for a confirmation is told. Add consumers, or raise its length limit.',
   'delivery-limit': "Check the consumer's log, and give the queue a dead-letter queue.",
   'dead-letter-unrouted': 'Bind a queue to its dead-letter exchange.',
   'target-missing':
@@ -97,7 +98,7 @@ const REFUSAL_ADVICE = {
   'quota-refuses': RAISE_QUOTA,
   alarm: 'Drain or purge the longest queues, or give the broker more disk or memory.',
   'storage-quota':
-    "Consume or purge the longest of the quota's channels, or raise the quota in QUOTAS_STORAGE.",
+    'Consume or purge the largest of its channels, which may be another one, or raise the quota. QUOTAS_STORAGE lists its channels.',
   'queue-full': 'Add consumers or make them faster, purge the queue, or raise its length limit.',
 };
 

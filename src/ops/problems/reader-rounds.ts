@@ -17,12 +17,16 @@ export interface ReaderRoundParts {
 
 interface PartitionRecord {
   seenAt: number;
+  /** What the last sample that had this partition has shown. */
+  findings: readonly Finding[];
   readonly judges: readonly (readonly [WatchedCode, PartitionJudge<FactsByCode[WatchedCode]>])[];
 }
 
 interface ReaderRecord {
   readonly rhythm: Rhythm;
   lastCommitAt: number;
+  /** When a sample last had a member. */
+  hadMembersAt: number;
   readonly partitions: Map<ChannelName, PartitionRecord>;
 }
 
@@ -51,33 +55,50 @@ export class ReaderRounds implements Rounds {
       if (this.#slice.isSpent()) await this.#slice.next();
       const key = readerKey(reader);
       const { memberCount, lastCommitAt } = reader;
-      const record = earlier.get(key) ?? { rhythm: new Rhythm(now), lastCommitAt, partitions: new Map() };
+      const record = earlier.get(key) ?? {
+        rhythm: new Rhythm(now),
+        lastCommitAt,
+        hadMembersAt: -Infinity,
+        partitions: new Map(),
+      };
       records.set(key, record);
       record.rhythm.note(memberCount > 0 || lastCommitAt !== record.lastCommitAt, now);
-      record.lastCommitAt = lastCommitAt;
-      if (record.rhythm.isResting(now)) resting.push(key);
+      if (memberCount > 0) record.hadMembersAt = now;
+      // Members that have just left may be restarting.
+      if (record.rhythm.isResting(now) || now - record.hadMembersAt < GAP_MS_MAX) resting.push(key);
       findings.push(...worstOf(await this.#judge(reader, record, now)));
+      record.lastCommitAt = lastCommitAt;
     }
     this.#records = records;
     return { findings, resting };
   }
 
-  async #judge(reader: ReaderSample, { partitions }: ReaderRecord, now: number): Promise<Finding[]> {
-    const findings: Finding[] = [];
+  async #judge(
+    reader: ReaderSample,
+    { partitions, lastCommitAt }: ReaderRecord,
+    now: number,
+  ): Promise<Finding[]> {
     for (const partition of reader.partitions) {
       if (this.#slice.isSpent()) await this.#slice.next();
       const moment = this.#momentOf(partition, now);
       if (moment === undefined) continue;
-      const record = partitions.get(partition.log) ?? { seenAt: now, judges: newJudges() };
-      partitions.set(partition.log, Object.assign(record, { seenAt: now }));
+      const record = partitions.get(partition.log) ?? { judges: newJudges() };
+      const findings: Finding[] = [];
+      partitions.set(partition.log, Object.assign(record, { seenAt: now, findings }));
       const source = { kind: 'log', channel: moment.log.settings.partOf ?? partition.log } as const;
       for (const [code, judge] of record.judges) {
         const facts = await judge.judge(moment);
         if (facts !== undefined) findings.push({ code, subject: readerKey(reader), source, facts });
       }
     }
-    for (const [log, { seenAt }] of partitions) if (now - seenAt > GAP_MS_MAX) partitions.delete(log);
-    return findings;
+    for (const [log, record] of partitions) {
+      if (now - record.seenAt > GAP_MS_MAX) partitions.delete(log);
+      else if (record.seenAt === now) continue;
+      // A member that crashes on a record is away now and then, and its partition stays blocked until something is committed.
+      const isUnchanged = reader.lastCommitAt === lastCommitAt;
+      record.findings = record.findings.filter(({ code }) => isUnchanged && code === 'partition-blocked');
+    }
+    return [...partitions.values()].flatMap(({ findings }) => findings);
   }
 
   #momentOf(partition: AssignedPartition, now: number): PartitionMoment | undefined {

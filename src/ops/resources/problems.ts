@@ -176,7 +176,7 @@ export class Problems {
     return backlog === undefined ? problems : [...problems, backlog];
   }
 
-  #backlog({ id }: GraphNode, stats: ResourceStats, isPushed: boolean): Problem | undefined {
+  #backlog({ id, resource }: GraphNode, stats: ResourceStats, isPushed: boolean): Problem | undefined {
     const { ready = 0, delayed = 0, inFlight = 0, idleMs = Infinity } = stats;
     const depth = ready + delayed + inFlight;
     if (depth === 0) return undefined;
@@ -194,6 +194,8 @@ export class Problems {
         : problem('dead-letters', `This dead-letter queue ${holds}.`);
     }
     if (ready === 0 || isConsumed) return undefined;
+    // A consumer that has just left may be restarting.
+    if (resource !== undefined && this.#view.unusedMsOf(resource) < POLLED_RECENTLY_MS) return undefined;
     return problem('no-consumer', `It has ${messages(ready)} ready and no consumer.`);
   }
 }

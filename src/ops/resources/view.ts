@@ -217,6 +217,15 @@ export class ResourceView {
     };
   }
 
+  /** How long a queue has been without any consumer. Infinity if it has never had one. */
+  unusedMsOf({ role, channel }: Resource): number {
+    const stats = role === 'queue' ? this.parts.broker.queueStats(channel, true) : undefined;
+    const { lastUsedAt = 0, oldestEnqueuedAt = 0 } = stats?.activity ?? {};
+    // After a restart or a change of leader, only the messages that are gone show that it has had a consumer.
+    const since = lastUsedAt || ((stats?.firstSequence ?? 0) > 1 ? oldestEnqueuedAt : 0);
+    return since === 0 ? Infinity : this.parts.clock.now() - since;
+  }
+
   #deadLettersOf({ deadLetterQueues = [] }: Resource): number | undefined {
     const visible = deadLetterQueues.filter((queue) => this.client.sees('queue', queue));
     if (visible.length === 0) return undefined;

@@ -23,6 +23,9 @@ function placesOf(
   if (code === 'group-blocked') places.push(['Open the group', groupsLink({ kind, id }, groupId)]);
   if (action === 'move-message' || code === 'group-header-missing')
     places.push(['Open its messages', linkTo(kind, id, { tab: 'messages' })]);
+  // A message that keeps coming back is nearly always with a consumer.
+  if (action === 'move-message')
+    places.push(['Open those in flight', linkTo(kind, id, { tab: 'messages', state: 'in-flight' })]);
   if (action === 'reset-offsets') places.push(['Open its offsets', linkTo(kind, id)]);
   return places;
 }

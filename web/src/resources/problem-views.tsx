@@ -123,8 +123,8 @@ function ProblemItems({ problems, truncated, isComplete }: ProblemList) {
       )}
       {!isComplete && (
         <li>
-          <Icon name="warning" /> A node has not answered, or runs an earlier release. Its problems are
-          missing.
+          <Icon name="warning" /> A node has not answered, or runs an earlier release. There may be problems
+          that are not shown.
         </li>
       )}
     </ul>

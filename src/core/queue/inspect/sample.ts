@@ -60,7 +60,13 @@ export class LiveQueueSample implements QueueSample {
     this.lastRefusal = queue.lastRefusal;
     this.hasReceivers = queue.consumers.length + queue.waiters.size + (queue.locks?.acquirers.size ?? 0) > 0;
     this.lastReceiveAt = queue.lastReceiveAt;
-    if (this.inFlight + (queue.locks?.held.size ?? 0) === 0) return;
+    if (this.inFlight + (queue.locks?.held.size ?? 0) === 0) {
+      // A message that crashes its consumer spends most of its time waiting for the next one.
+      const { head = -1 } = queue.base.lists.find((list) => list.head >= 0) ?? {};
+      if (head >= 0 && core.queues.table.count(head) > 0)
+        this.mostDelivered = this.#mostDeliveredAmong([head]);
+      return;
+    }
     const slots = queue.inFlight.sample(EXAMINED_MAX);
     this.holdings = this.#holdingsAmong(slots);
     this.mostDelivered = this.#mostDeliveredAmong(slots);

@@ -22,6 +22,8 @@ interface Observation {
   readonly unchangedSince: number;
   /** The end of the group's lock at that time. */
   readonly firstLockEnd: number | undefined;
+  /** What was found at `seenAt`. */
+  facts?: Facts | undefined;
 }
 
 /** Finds ordered groups whose first message does not get finished. */
@@ -34,17 +36,22 @@ export class BlockedGroups implements QueueJudge<Facts> {
     if (queue.groupHeads.length === 0 && this.#bySequence === undefined) return [];
     const current = queue.groupHeads.map((head) => this.#observe(head, moment));
     const bySequence = new Map(current.map((one) => [one.head.message.sequence, one]));
+    const between: Facts[] = [];
     for (const [sequence, last] of this.#bySequence ?? []) {
       if (bySequence.has(sequence)) continue;
       const { message } = last.head;
-      if (queue.find(message)?.sequence === sequence) {
-        if (now - last.seenAt <= GAP_MS_MAX) bySequence.set(sequence, last);
+      const waiting = queue.find(message);
+      if (waiting?.sequence === sequence) {
+        if (now - last.seenAt > GAP_MS_MAX) continue;
+        bySequence.set(sequence, last);
+        // A failing message blocks its group between two deliveries too.
+        if (last.facts?.cause === 'failing' && isFailing(waiting)) between.push(last.facts);
       } else if (last.seenAt > last.unchangedSince && message.lease?.hasDeadline === false) {
         if (hasFinished(moment, message.lease.holder)) patience.noteFinished(now - last.unchangedSince, now);
       }
     }
     this.#bySequence = bySequence.size === 0 ? undefined : bySequence;
-    return current.flatMap((one) => factsOf(one, moment) ?? []);
+    return [...current.flatMap((one) => (one.facts = factsOf(one, moment)) ?? []), ...between];
   }
 
   #observe(head: GroupHead, { now, queue, before }: QueueMoment): Observation {

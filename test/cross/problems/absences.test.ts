@@ -1,0 +1,71 @@
+// A consumer that is away for a moment raises no alarm, and hides none.
+import { describe, expect, it } from 'vitest';
+import { amqp } from '../../rig/clients/amqp.js';
+import { kafka } from '../../rig/clients/kafka.js';
+import { sqsFifo } from '../../rig/clients/sqs.js';
+import { bodies, LEASE_MS, take, useScenes, type Problem } from './scene.js';
+
+const newScene = useScenes();
+const codesOf = (problems: readonly Problem[]): string[] => problems.map(({ code }) => code);
+
+describe('a consumer that has just left', () => {
+  it('is missed only after a minute', async () => {
+    const scene = newScene();
+    const client = await scene.connect(amqp);
+    await client.create(scene.name);
+    await client.send(scene.name, bodies(1));
+    const worker = await scene.connect(amqp);
+    const consumer = await worker.consume(scene.name);
+    await consumer.ack(await take(consumer, 1));
+    await scene.steps(3);
+    await worker.close();
+    await client.send(scene.name, bodies(1));
+    expect([...(await scene.problems()), ...(await scene.step())]).toEqual([]);
+    expect(codesOf(await scene.step())).toEqual(['no-consumer']);
+  });
+
+  it('shows its loop although no sample finds the message in flight', async () => {
+    const scene = newScene();
+    const client = await scene.connect(amqp);
+    await client.create(scene.name);
+    await client.send(scene.name, bodies(1));
+    const crashFourTimes = async (): Promise<void> => {
+      for (let i = 0; i < 4; i++) {
+        const worker = await scene.connect(amqp);
+        await take(await worker.consume(scene.name), 1);
+        await worker.close();
+      }
+    };
+    expect(codesOf(await scene.steps(4, crashFourTimes))).toEqual(['redelivery-loop']);
+  });
+
+  it('leaves its partition blocked, and its group is missed only after a minute', async () => {
+    const scene = newScene();
+    const client = await scene.connect(kafka);
+    await client.create(scene.name);
+    await client.send(scene.name, bodies(4));
+    const member = await scene.shareMember('app', { 'share.record.lock.duration.ms': `${LEASE_MS}` });
+    expect(await member.fetch()).toBe('0-3#1');
+    await scene.steps(4);
+    expect(codesOf(await scene.step())).toEqual(['partition-blocked']);
+    await member.leave();
+    expect(codesOf(await scene.step())).toEqual(['partition-blocked']);
+    expect(codesOf(await scene.step())).toEqual(['no-consumer']);
+  });
+
+  it('leaves its ordered group blocked between two deliveries', async () => {
+    const scene = newScene();
+    const client = await scene.connect(sqsFifo);
+    await client.create(scene.name, { leaseMs: 600_000 });
+    await client.send(scene.name, bodies(3, { key: 'k' }));
+    const consumer = await client.consume(scene.name, { prefetch: 0 });
+    let held = await take(consumer, 1);
+    const seen = await scene.steps(5, async () => {
+      await consumer.release(held);
+      held = await take(consumer, 1);
+    });
+    expect(codesOf(seen)).toContain('group-blocked');
+    await consumer.release(held);
+    expect(codesOf(await scene.step())).toContain('group-blocked');
+  });
+});
