@@ -53,12 +53,16 @@ async function convert(
     return 'shown' in input ? importShown(input.shown, options) : importConfiguration(input, options);
   }
   const { file } = input;
+  // GoAws's file is any table of tables with capital letters, so it must not be asked first.
+  const { importKubemqFile } = await import('../kubemq/import/index.js');
+  const early = /^Connectors:/m.test(file.text) ? importKubemqFile(file) : undefined;
+  if (early !== undefined) return early;
   for (const descriptor of DESCRIPTORS) {
     const importer = await descriptor.importer?.load?.();
     const imported = await importer?.(file, options, together);
     if (imported !== undefined) return imported;
   }
-  const ofKubemq = (await import('../kubemq/import/index.js')).importKubemqFile(file);
+  const ofKubemq = importKubemqFile(file);
   if (ofKubemq !== undefined) return ofKubemq;
   if (HCL.test(file.text))
     throw new ContentError('this looks like a Terraform file. Its name must end with .tf');

@@ -46,7 +46,8 @@ describe("the table of KubeMQ's variables", () => {
   it('explains each unsupported variable once, without its value', async () => {
     const names = ROWS.flatMap((row) => (row.kind === 'unsupported' && !row.isSilent ? row.names : []));
     const environment = Object.fromEntries(names.map((name) => [name.replaceAll('*', 'X'), 'hunter2']));
-    const { warnings } = await read({ ...environment, ...USERS, ...ADDRESSES });
+    const tls = { SECURITY_CERT_FILENAME: 'a', SECURITY_KEY_FILENAME: 'b', SECURITY_CA_FILENAME: 'c' };
+    const { warnings } = await read({ ...environment, ...USERS, ...ADDRESSES, ...tls });
     expect(warnings.map((line) => line.split(' ')[2])).toEqual(Object.keys(environment));
     expect(warnings.join()).not.toContain('hunter2');
     expect(unknownVariables(environment)).toEqual([]);
@@ -137,6 +138,9 @@ describe('a variable that guards a port in KubeMQ', () => {
     ['GRPC_SECURITY_TLS_MODE', 'tls'],
     ['REST_SECURITY_TLS_MODE', 'mtls'],
     ['GRPC_SECURITY_CA_FILE', 'ca.pem'],
+    ['REST_SECURITY_CA_FILE', 'ca.pem', { SECURITY_CERT_FILENAME: 'a', SECURITY_KEY_FILENAME: 'b' }],
+    ['CONNECTORSMQTT_REQUIRE_AUTH', 'true'],
+    ['CONNECTORSMQTT_PASSWORD', 'hunter2'],
     ['CONNECTORS_GRPC_SECURITY_TLS_MODE', 'tls'],
     ['CONNECTORSMQTT_TLS_CERT_FILE', 'cert.pem'],
     ['CONNECTORS_STOMP_AUTH_ENABLE', 'true'],

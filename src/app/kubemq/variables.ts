@@ -36,6 +36,13 @@ const TLS: Guard = {
   isOpen: (config) => !hasCertificate(config),
 };
 
+const hasAuthority = ({ security }: Config): boolean => security.caFilename + security.caData !== '';
+
+const CLIENT_CERTIFICATES: Guard = {
+  when: 'without `SECURITY_CA_FILENAME`',
+  isOpen: (config) => !hasAuthority(config),
+};
+
 const LOGIN: Guard = {
   when: 'without `AUTHENTICATION_ENABLE`',
   isOpen: ({ authentication }) => !authentication.enable,
@@ -416,10 +423,12 @@ export const KUBEMQ_VARIABLES: Readonly<Record<string, readonly Row[]>> = {
     alias('GRPC_SECURITY_KEY_FILE REST_SECURITY_KEY_FILE', 'SECURITY_KEY_FILENAME', OLDER_TLS),
     unsupported(
       'GRPC_SECURITY_TLS_MODE REST_SECURITY_TLS_MODE',
-      'All ports have TLS if there is a certificate, and none has it otherwise. Give the certificate and its key. `SECURITY_ALLOW_PLAIN` also admits clients without TLS.',
+      'All ports have TLS if there is a certificate, and none has it otherwise. Give the certificate and its key. `SECURITY_ALLOW_PLAIN` also admits clients without TLS, and `SECURITY_CA_FILENAME` requires client certificates.',
       {
         isSilent: (text, config) =>
-          isTlsOff(text) ? !hasCertificate(config) || config.security.allowPlain : hasCertificate(config),
+          isTlsOff(text)
+            ? !hasCertificate(config) || config.security.allowPlain
+            : hasCertificate(config) && (text.toLowerCase() === 'tls' || hasAuthority(config)),
         guard: TLS,
       },
     ),
@@ -437,12 +446,17 @@ export const KUBEMQ_VARIABLES: Readonly<Record<string, readonly Row[]>> = {
   // These come last, because the first pattern that matches a name counts.
   'Any other name of these families': [
     unsupported(
-      'CONNECTORS*_{CREDENTIALS,CREDENTIALS_*,DEFAULT_PASS,AUTH_*,SASL_*} API_AUTH_*',
+      'CONNECTORS*_{CREDENTIALS,CREDENTIALS_*,DEFAULT_PASS,AUTH,AUTH_*,SASL_*} CONNECTORSMQTT_PASSWORD* API_AUTH_*',
       'Polymq does not know this form of credentials. Create users with `polymq secure`.',
       { isSilent: isOff, guard: LOGIN },
     ),
     unsupported(
-      'GRPC_SECURITY_* REST_SECURITY_* CONNECTORS*_{SECURITY_*,TLS_CERT*,TLS_KEY*,TLS_CA*,TLS_MODE,TLS_ENABLE*} API_TLS_*',
+      'GRPC_SECURITY_CA* REST_SECURITY_CA* CONNECTORS*_{SECURITY_CA*,TLS_CA*}',
+      'Polymq does not know this setting of TLS. `SECURITY_CA_FILENAME` requires client certificates on all ports.',
+      { guard: CLIENT_CERTIFICATES },
+    ),
+    unsupported(
+      'GRPC_SECURITY_* REST_SECURITY_* CONNECTORS*_{SECURITY_*,TLS_CERT*,TLS_KEY*,TLS_MODE,TLS_ENABLE*} API_TLS_*',
       'Polymq does not know this setting of TLS. `SECURITY_CERT_FILENAME` and `SECURITY_KEY_FILENAME` turn TLS on for all ports.',
       { isSilent: (text) => isOff(text) || isTlsOff(text), guard: TLS },
     ),

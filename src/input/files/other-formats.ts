@@ -13,7 +13,7 @@ interface Format {
 
 /** Keys that KubeMQ's `config.yaml` has, and neither Polymq's file nor a KubemqCluster. */
 export const KUBEMQ_CONFIG =
-  /^(configdata|broker):|\b(clean[sS]tore|storepath|max(retention|queues|receivecount)|subbuffsize|jwtconfig|bodylimit):|^connectors:\s*\n(?:(?:[ #].*)?\n)*? {1,4}(grpc|rest):/m;
+  /^(configdata|broker|Connectors):|\b(clean[sS]tore|store[pP]ath|max(retention|queues|receivecount)|subbuffsize|jwtconfig|bodylimit):|^connectors:\s*\n(?:(?:[ #].*)?\n)*? {1,4}(grpc|rest):/m;
 
 /** The first format that matches is reported. */
 const FORMATS: readonly Format[] = [

@@ -84,9 +84,29 @@ describe('rabbitmq.conf', () => {
     const variables = conf('[{rabbit, [{tcp_listeners, []}, {ssl_listeners, [5671]}]}].', 'advanced.config');
     const names = async (more: Variables): Promise<string[]> =>
       (await startDev({ ...variables, ...more })).running.addresses.map(({ name }) => name);
-    expect((await names({})).filter((name) => /^(amqp|stomp)/.test(name))).toEqual([]);
+    expect((await names({})).filter((name) => /^(amqp|stomp|service)/.test(name))).toEqual([]);
     expect(await names({ CONNECTORS_AMQP_ENABLE: 'true' })).toContain('amqp');
     expect((await read(variables)).warnings[0]).toMatch(/no effect: tcp_listeners, ssl_listeners$/);
+  });
+
+  it.each([
+    'auth_backends.1 = ldap',
+    'default_pass = a\nauth_backends.1 = ldap',
+    'anonymous_login_user = none',
+  ])('keeps MQTT closed with its plug-in and %j', async (text) => {
+    const { config } = await read({ ...conf(text), RABBITMQ_ENABLED_PLUGINS: 'rabbitmq_mqtt' });
+    expect(config.connectors.mqtt.enable).toBe(false);
+  });
+
+  it('fills in variables, and warns of rights and an address that it cannot keep', async () => {
+    const text =
+      'default_pass = $(P)\ndefault_permissions.read = .*\ndefault_permissions.write = ^$\nlisteners.tcp.local = 127.0.0.1:5672';
+    const { config, warnings } = await read({ ...conf(text), P: 'secret', POLYMQ_HOST: '0.0.0.0' });
+    expect(config.connectors.amqp.initialPassword).toBe('secret');
+    expect(warnings).toEqual([
+      expect.stringContaining('not to 127.0.0.1'),
+      expect.stringContaining('default_permissions.write'),
+    ]);
   });
 
   it("does not weaken Polymq's own TLS", async () => {

@@ -102,7 +102,7 @@ describe("the dev image's stand-ins for Kafka's commands", () => {
     ).send({ topic: 'orders', messages: [{ value: 'a' }] });
     const shop = `${server} ${loginOption('SCRAM-SHA-256', 'shop', 'a=b')}`;
     expect(await run(`kafka-topics --list ${shop}`)).toBe('0:orders\n');
-    expect(await run(`kafka-acls --add --allow-principal User:shop --cluster ${shop}`)).toMatch(
+    expect(await run(`kafka-acls --add --allow-principal User:shop --cluster kafka-cluster ${shop}`)).toMatch(
       /^1:.*CLUSTER_AUTHORIZATION_FAILED/,
     );
     expect(await acls('--remove --force --deny-principal User:shop --topic order-secrets')).toMatch(/^0:/);

@@ -131,6 +131,7 @@ describe("the variables of Kafka's images", () => {
       { KAFKA_CFG_AUTHORIZER_CLASS_NAME: 'x' },
       "KAFKA_CFG_AUTHORIZER_CLASS_NAME: Polymq has only Kafka's standard authorizer",
     ],
+    [{ KAFKA_CFG_AUTHORIZER_CLASS_NAME: 'a.StandardAuthorizer' }, 'without KAFKA_SUPER_USERS'],
     [{ KAFKA_CONTROLLER_QUORUM_VOTERS: '1@a:1,2@b:1' }, 'joins no cluster'],
     [{ KAFKA_LISTENERS: 'localhost:9092' }, 'does not have the form NAME://host:port'],
     [
@@ -153,6 +154,31 @@ describe("the variables of Kafka's images", () => {
     ],
   ])('give one warning, and no error, for %j', async (variables, text) => {
     expect((await read(variables)).warnings).toEqual([expect.stringContaining(text)]);
+  });
+
+  it.each<Variables>([
+    { KAFKA_LISTENERS: 'SSL://:9092' },
+    {
+      KAFKA_LISTENERS: 'SSL://:9092',
+      KAFKA_SSL_CLIENT_AUTH: 'required',
+      SECURITY_CERT_FILENAME: 'a',
+      SECURITY_KEY_FILENAME: 'b',
+    },
+    { KAFKA_LISTENERS: 'PLAINTEXT://:9092', KAFKA_AUTHORIZER_CLASS_NAME: 'org.example.OpaAuthorizer' },
+  ])('keep Kafka closed if %j would have guarded it', async (variables) => {
+    const { kafka, warnings } = await read(variables);
+    expect([kafka.enable, warnings.join('\n')]).toEqual([
+      false,
+      expect.stringContaining('Kafka stays closed'),
+    ]);
+  });
+
+  it.each<Variables>([
+    { KAFKA_OPTS: '-Djava.security.auth.login.config=missing.conf' },
+    { KAFKA_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL: 'https://id.invalid' },
+  ])('admit nobody on a SASL listener whose logins %j would have checked', async (variables) => {
+    const { kafka } = await read({ KAFKA_LISTENERS: 'SASL_PLAINTEXT://:1', ...variables });
+    expect(kafka.listeners).toMatchObject([{ knownUsersOnly: true }]);
   });
 
   it('are not read while Kafka is off', async () => {

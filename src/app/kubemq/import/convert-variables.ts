@@ -61,13 +61,25 @@ export function convertVariables(all: readonly Variable[]): Conversion {
         )
         .join('; '),
     );
+  const settings = settingsOf(sources);
   return {
-    settings: settingsOf(sources),
+    settings,
     notes: [
       ...aliases.warnings.map((line) => `${placeIn(line)}: skipped: ${line}`),
       ...skippedNotes(leftOut),
+      ...unswitchedNotes(settings),
     ],
   };
+}
+
+/** KubeMQ has some connectors on by default, and which depends on its version. */
+function unswitchedNotes(settings: ReadonlyMap<string, unknown>): readonly string[] {
+  const given = [...settings.keys()].filter((key) => !KUBEMQ_DEFAULTS.has(key));
+  const switches = new Set(given.map((key) => key.replace(/^(connectors\.\w+)\..*/, '$1.enable')));
+  return SETTINGS.filter(({ key }) => switches.has(key) && !settings.has(key)).map(
+    ({ key, environment }) =>
+      `${key} is not in the file, and \`polymq serve\` has that connector off by default. Set ${environment}=true if you use it`,
+  );
 }
 
 interface LeftOut {

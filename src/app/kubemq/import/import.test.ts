@@ -180,3 +180,12 @@ describe('a KubemqCluster', () => {
       expect(await run(...args)).toMatchObject({ code: 2, error: expect.stringContaining('by itself') });
   });
 });
+
+it.each([
+  'store: { storePath: ./store }\nconnectors: { mqtt: { port: 1884 } }',
+  'Api: { Port: 8080 }\nConnectors:\n  Mqtt: { Port: 1884 }',
+])('recognizes %j, and says that its connector is off', { timeout: 120_000 }, async (text) => {
+  const { out, error } = await run('import', written(text));
+  expect(parse(out)).toMatchObject({ connectors: { mqtt: { port: 1884 } } });
+  expect(error).toContain('CONNECTORS_MQTT_ENABLE=true');
+});

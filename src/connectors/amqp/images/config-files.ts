@@ -45,7 +45,7 @@ export function readConfigFiles(
   ];
   return paths.flatMap((path) => {
     const text = textAt(path, warn);
-    if (!path.endsWith('.config')) return confEntries(text, path);
+    if (!path.endsWith('.config')) return confEntries(text, path, environment);
     const terms = text.replace(ERLANG_TEXT_OR_COMMENT, '$1');
     const others = new Set(Array.from(terms.matchAll(ERLANG_NAME), ([, name = '']) => name));
     const unread = [...others].filter((name) => !ERLANG_READ.test(name));
@@ -97,12 +97,16 @@ export function erlangEntries(text: string, origin: string): readonly ConfigEntr
   return Array.from(found, ([, value = '']) => ({ name: 'load_definitions', value, origin }));
 }
 
-function confEntries(text: string, origin: string): readonly ConfigEntry[] {
+/** As in RabbitMQ, `$(NAME)` stands for a variable. */
+function confEntries(text: string, origin: string, environment: Environment): readonly ConfigEntry[] {
   return Array.from(
     text.replace(/^\uFEFF/, '').matchAll(CONF_LINE),
     ([, name = '', single, double, plain]) => ({
       name,
-      value: single ?? double ?? plain ?? '',
+      value: (single ?? double ?? plain ?? '').replace(
+        /\$\((\w+)\)/g,
+        (whole, variable: string) => environment[variable] ?? whole,
+      ),
       origin,
     }),
   );

@@ -22,6 +22,10 @@ const MANAGEMENT = part(
   'CONNECTORS_AMQP_MANAGEMENT_ENABLE',
 );
 
+/** They would go on serving AMQP's port. */
+const AMQP_GUESTS = ['connectors.amqp10.enable', 'connectors.serviceBus.enable'];
+export const MQTT_EXCHANGE = 'connectors.mqtt.exchange';
+
 /** They tune the handshake, and admit no client that the others refuse. */
 const TLS_TUNING =
   /^ssl_options\.(versions|ciphers|eccs|honor_\w+|depth|\w+_renegotiat\w+|log_\w+|session_tickets|dhfile|bypass_pem_cache)(\.|$)/;
@@ -46,7 +50,10 @@ export function readGuards(entries: Entries, given: Given): void {
 
 function close(entries: Entries, closed: Part, entry: ConfigEntry, reason: string): void {
   if (entries.values.has(closed.key)) return;
-  entries.set(closed.key, entry, false);
+  const usesExchange = entries.values.has(MQTT_EXCHANGE);
+  const others = closed === AMQP ? [...AMQP_GUESTS, ...(usesExchange ? [MQTT.key] : [])] : [];
+  for (const key of [closed.key, ...others]) entries.set(key, entry, false);
+  if (closed === AMQP) entries.values.delete(MQTT_EXCHANGE);
   entries.warn(entry, `${reason}. So ${closed.title} stays closed, unless ${closed.variable} is set`);
 }
 
@@ -130,7 +137,12 @@ function readLogins(entries: Entries, given: Given): void {
     if (hasUsers || (offersPassword && !backends.includes(entry))) entries.warn(entry, reason);
     else close(entries, AMQP, entry, `${reason}, and CONNECTORS_AMQP_USERS lists none`);
   }
-  const [anonymous] = entries.take(/^mqtt\.allow_anonymous$/);
-  if (anonymous?.value === 'false' && ['', '[]'].includes(given('connectors.mqtt.users')))
-    close(entries, MQTT, anonymous, 'asks for logins, and CONNECTORS_MQTT_USERS lists no user');
+  const hasMqtt = entries.values.has(MQTT_EXCHANGE);
+  const guards = [
+    ...entries.take(/^mqtt\.allow_anonymous$/).filter(({ value }) => value === 'false'),
+    ...(hasMqtt ? entries.take(/^anonymous_login_user$/).filter(({ value }) => value === 'none') : []),
+    ...(hasMqtt ? backends : []),
+  ];
+  if (guards[0] !== undefined && ['', '[]'].includes(given('connectors.mqtt.users')))
+    close(entries, MQTT, guards[0], 'asks for logins, and CONNECTORS_MQTT_USERS lists no user');
 }

@@ -11,13 +11,17 @@ const HARMLESS = anyOf(
   'cluster_\\w+|queue_(master|leader)_locator|distribution|net_ticktime',
   // How the definitions are found
   'definitions\\.(import_backend|skip_if_unchanged|hashing)',
-  // The dev profile lets `guest` in from anywhere, and every user has full permissions.
-  'loopback_users|default_permissions|default_user_tags',
+  // The dev profile lets `guest` in from anywhere.
+  'loopback_users',
 );
+/** What the default user has here, as lines of the file. */
+const FULL_RIGHTS = /^default_permissions\.\w+=\.\*$|^default_user_tags\.\w+=true$/;
 
 /** Warns of each remaining setting that would change what RabbitMQ does. */
 export function warnOfUnused(entries: Entries): void {
-  for (const entry of entries.rest.filter(({ name }) => !HARMLESS.test(name)))
+  for (const entry of entries.rest.filter(
+    ({ name, value }) => !HARMLESS.test(name) && !FULL_RIGHTS.test(`${name}=${value}`),
+  ))
     entries.warn(
       entry,
       entry.name === 'definitions.https.url'

@@ -1,16 +1,16 @@
 import { existsSync } from 'node:fs';
 import { asBoolean } from '../../../input/files/scalars.js';
 import type { Environment } from '../../../input/files/variables.js';
+import { isLoopbackHost } from '../../../transport/net/loopback.js';
 import type { ForeignReader } from '../../kit/foreign-settings.js';
 import { erlangEntries, readConfigFiles, readPlugins, type ConfigEntry } from './config-files.js';
 import { Entries } from './entries.js';
-import { readGuards } from './guards.js';
+import { MQTT_EXCHANGE, readGuards } from './guards.js';
 import { warnOfUnused } from './unused.js';
 
 const DEFINITIONS = 'connectors.amqp.definitionsFile';
 const PORT = 'connectors.amqp.port';
 const MANAGEMENT_PORT = 'connectors.amqp.managementPort';
-const MQTT_EXCHANGE = 'connectors.mqtt.exchange';
 
 /** Polymq's settings by their names in `rabbitmq.conf`. */
 const KEYS: ReadonlyMap<string, string> = new Map([
@@ -75,6 +75,9 @@ export const readRabbitMqVariables: ForeignReader = (environment, given) => {
     entries.markTaken(entry);
     if (mqtt === undefined && MQTT_KEYS.has(name)) continue;
     // A listener may have an address before its port.
+    const address = key === PORT ? /^(.+):\d+$/.exec(value)?.[1] : undefined;
+    if (address !== undefined && isLoopbackHost(address) && !isLoopbackHost(given('host')))
+      entries.warn(entry, `is bound to ${given('host')} (POLYMQ_HOST), not to ${address}`);
     entries.set(key, entry, key === PORT ? value.replace(/^[^/]*:/, '') : value);
   }
   const definitions = values.get(DEFINITIONS);

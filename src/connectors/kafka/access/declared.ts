@@ -2,7 +2,7 @@
 import type { Log } from '../../../base/log.js';
 import type { DeclarationStep } from '../../kit/declaration-steps.js';
 import type { Shared } from '../shared.js';
-import { aclsOf, requireAdministratorFor, ruleOf } from './acl.js';
+import { aclsOf, requireAdministratorFor, ruleOf, USER_PREFIX } from './acl.js';
 import type { AclDefinition, QuotaDefinition } from './config.js';
 import { rateEntryOf } from './quota-entries.js';
 
@@ -30,24 +30,30 @@ export function accessDeclarations(parts: Parts, log: Log): readonly Declaration
     place,
     apply: async () => log.warn(`The optional entries of ${place} have no effect, because ${reason}`),
   });
+  const unrestricted = [...new Set(config.acls.map(({ principal }) => principal))].filter((principal) =>
+    authorizer.isDefaultSuperUser(principal.slice(USER_PREFIX.length)),
+  );
   return [
-    ...acls.filter(takesAcl).map(({ acl, place }) => ({ place, apply: () => addAcl(acl, parts, log) })),
+    ...unrestricted.map((principal) => ({
+      place: 'connectors.kafka.acls',
+      apply: async () =>
+        log.warn(
+          `The declared ACLs of ${principal} have no effect, because it is a super user by default. Set CONNECTORS_KAFKA_SUPER_USERS`,
+        ),
+    })),
+    ...acls.filter(takesAcl).map(({ acl, place }) => ({ place, apply: () => addAcl(acl, parts) })),
     ...rates.filter(takesQuota).map(({ quota, place }) => ({ place, apply: () => setQuota(quota, parts) })),
     ...(acls.every(takesAcl) ? [] : [warning('connectors.kafka.acls', NO_AUTHORIZER)]),
     ...(rates.every(takesQuota) ? [] : [warning('connectors.kafka.quotas', NO_ADMINISTRATOR)]),
   ];
 }
 
-async function addAcl(definition: AclDefinition, { authorizer }: Parts, log: Log): Promise<void> {
+async function addAcl(definition: AclDefinition, { authorizer }: Parts): Promise<void> {
   if (authorizer.rules === undefined) throw new Error(NO_AUTHORIZER);
   const rules = aclsOf(definition).map(ruleOf);
   if (rules[0] === undefined) throw new Error('it needs an operation in `allow` or `deny`');
   requireAdministratorFor(rules[0], authorizer.hasAdministrator);
   for (const rule of rules) await authorizer.rules.add(rule);
-  if (authorizer.isDefaultSuperUser(rules[0].user))
-    log.warn(
-      `The declared ACLs of ${definition.principal} have no effect, because it is a super user by default. Set CONNECTORS_KAFKA_SUPER_USERS`,
-    );
 }
 
 async function setQuota(definition: QuotaDefinition, { authorizer, quotas }: Parts): Promise<void> {

@@ -1,5 +1,10 @@
 import { asBoolean } from '../../../input/files/scalars.js';
-import { DEFAULT_PORT, SECURITY_PROTOCOLS, type ListenerDefinition } from '../config.js';
+import {
+  DEFAULT_PORT,
+  SECURITY_PROTOCOLS,
+  type ListenerDefinition,
+  type SecurityProtocol,
+} from '../config.js';
 import { whyClosed } from '../network/listeners.js';
 import type { Variables } from './variables.js';
 
@@ -38,13 +43,24 @@ export function readListeners(
     hasCertificate: given('security.certFilename') + given('security.certData') !== '',
     allowPlain: asBoolean(given('security.allowPlain')) === true,
   };
+  const hasAuthority = given('security.caFilename') + given('security.caData') !== '';
+  const whyUnguarded = ({ name }: Address, protocol: SecurityProtocol): string | undefined => {
+    if (!protocol.endsWith('SSL') || !security.hasCertificate) return whyClosed(protocol, security);
+    const general = variables.take('SSL_CLIENT_AUTH');
+    // Kafka applies the general setting only to listeners without SASL.
+    const clientAuth =
+      variables.take(`LISTENER_NAME_${name}_SSL_CLIENT_AUTH`) ?? (protocol === 'SSL' ? general : '');
+    return clientAuth === 'required' && !hasAuthority ? NO_AUTHORITY : undefined;
+  };
   const listeners: ListenerDefinition[] = [];
+  let hasGuarded = false;
   for (const address of bound.filter(({ name }) => !controllers.includes(name))) {
     const { name, port, source } = address;
     const protocol = SECURITY_PROTOCOLS.find((one) => one === (protocols.get(name) ?? name));
     const problem =
-      conflictOf(address, listeners) ?? (protocol ? whyClosed(protocol, security) : UNKNOWN_PROTOCOL);
+      conflictOf(address, listeners) ?? (protocol ? whyUnguarded(address, protocol) : UNKNOWN_PROTOCOL);
     if (problem !== undefined) {
+      hasGuarded ||= protocol?.endsWith('SSL') === true;
       variables.warn(source, `the listener ${name} stays closed. It ${problem}`);
       continue;
     }
@@ -61,11 +77,13 @@ export function readListeners(
   }
   for (const { name, source } of advertised.filter((one) => !bound.some(({ name }) => name === one.name)))
     variables.warn(source, `${name} is ignored, because no listener has that name`);
-  if (listeners.length === 0 && bound.length > 0)
+  if (listeners.length === 0 && hasGuarded) variables.close(bound[0]?.source ?? '', 'no listener is left');
+  else if (listeners.length === 0 && bound.length > 0)
     variables.warn(bound[0]?.source ?? '', 'no listener is left, so the default port is used');
   return { listeners, source: bound[0]?.source ?? '' };
 }
 
+const NO_AUTHORITY = 'requires client certificates. Set SECURITY_CA_FILENAME to a PEM file';
 const UNKNOWN_PROTOCOL = `has none of the protocols ${SECURITY_PROTOCOLS.join(', ')} in KAFKA_LISTENER_SECURITY_PROTOCOL_MAP`;
 
 function conflictOf({ name, port }: Address, earlier: readonly ListenerDefinition[]): string | undefined {

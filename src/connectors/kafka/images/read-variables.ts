@@ -60,7 +60,7 @@ export const readImageVariables: ForeignReader = (environment, given) => {
   const { listeners, source } = readListeners(variables, given);
   const hasSasl = listeners.some(({ protocol }) => protocol?.startsWith('SASL'));
   const users = hasSasl ? readUsers(variables, given('connectors.kafka.users') !== '') : undefined;
-  const guard = users?.awaitsScramUsers === true ? { knownUsersOnly: true } : {};
+  const guard = users?.admitsNobody === true ? { knownUsersOnly: true } : {};
   if (listeners.length > 0)
     variables.set(
       'listeners',
@@ -69,7 +69,11 @@ export const readImageVariables: ForeignReader = (environment, given) => {
     );
   const hasOwnAdministrators =
     given('connectors.kafka.superUsers') !== '' || asBoolean(given('connectors.kafka.authorizer')) === true;
-  readAuthorizer(variables, hasOwnAdministrators ? undefined : users?.names);
+  readAuthorizer(
+    variables,
+    hasOwnAdministrators ? undefined : users?.names,
+    given('connectors.kafka.superUsers') !== '',
+  );
   readTopics(variables);
   warnOfUnused(variables);
   return variables;

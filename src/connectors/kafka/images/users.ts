@@ -5,19 +5,23 @@ import type { Variables } from './variables.js';
 /** Bitnami's image has this login unless it is given others. */
 const BITNAMI_LOGIN = { name: 'user', password: 'bitnami' };
 
+/** The variables with which Kafka has a provider, a directory or a plug-in check its logins. */
+const OTHER_CHECK = /SASL_(OAUTHBEARER_|KERBEROS_|SERVER_CALLBACK_HANDLER)|^LDAP_/;
+
 export interface SaslUsers {
   readonly names: readonly string[];
-  /** Whether there are none yet, and Kafka would admit only the users that its administrator adds. */
-  readonly awaitsScramUsers: boolean;
+  /** Whether there are none, although Kafka would check every login. */
+  readonly admitsNobody: boolean;
 }
 
 /** Takes the users of all SASL listeners together, from JAAS variables, a JAAS file and Bitnami's lists. */
 export function readUsers(variables: Variables, hasOwnUsers: boolean): SaslUsers {
+  const file = jaasFileOf(variables);
   const configurations = [
     ...variables.rest
       .filter((name) => name.endsWith('SASL_JAAS_CONFIG'))
       .map((source) => ({ source, ...readBrokerJaas(variables.take(source) ?? '') })),
-    { source: 'OPTS', ...readBrokerJaas(jaasFileOf(variables)) },
+    { source: 'OPTS', ...readBrokerJaas(file ?? '') },
   ];
   const found = configurations
     .filter(({ users }) => users.length > 0)
@@ -40,20 +44,26 @@ export function readUsers(variables: Variables, hasOwnUsers: boolean): SaslUsers
   const users = new Map(found.flatMap((one) => one.users).map((user) => [user.name, user]));
   const modules = configurations.flatMap((one) => one.modules);
   const hasNone = users.size === 0 && !hasOwnUsers;
-  const awaitsScramUsers = hasNone && modules.length > 0 && modules.every((kind) => kind === 'Scram');
+  const isScram = modules.length > 0 && modules.every((kind) => kind === 'Scram');
+  const hasOtherCheck = file === undefined || variables.rest.some((name) => OTHER_CHECK.test(name));
+  const admitsNobody = hasNone && (isScram || hasOtherCheck);
   if (found[0] !== undefined) variables.set('users', found[0].source, [...users.values()]);
   else if (hasNone)
     variables.warn(
       'LISTENERS',
-      awaitsScramUsers
-        ? 'there is no SCRAM user yet, so the SASL listeners admit nobody. Set CONNECTORS_KAFKA_USERS, or add users with kafka-configs through a PLAINTEXT listener'
+      admitsNobody
+        ? 'no SASL user was found, so the SASL listeners admit nobody. Set CONNECTORS_KAFKA_USERS, or add users with kafka-configs through a PLAINTEXT listener'
         : 'no SASL user was found, so clients need no login, PLAIN passwords are not checked, and SCRAM logins fail. Set CONNECTORS_KAFKA_USERS',
     );
-  return { names: [...users.keys()], awaitsScramUsers };
+  return { names: [...users.keys()], admitsNobody };
 }
 
 /** `saslUsers` is undefined if no listener has SASL, or if Polymq's own settings choose the administrators. */
-export function readAuthorizer(variables: Variables, saslUsers: readonly string[] | undefined): void {
+export function readAuthorizer(
+  variables: Variables,
+  saslUsers: readonly string[] | undefined,
+  hasOwnSuperUsers: boolean,
+): void {
   const className = variables.take('AUTHORIZER_CLASS_NAME');
   const superUsers = variables.takeList('SUPER_USERS', ';');
   const allowsEveryone = variables.take('ALLOW_EVERYONE_IF_NO_ACL_FOUND');
@@ -65,19 +75,22 @@ export function readAuthorizer(variables: Variables, saslUsers: readonly string[
     return;
   }
   if (!/\.(Standard|(Simple)?Acl)Authorizer$/.test(className)) {
-    variables.warn(
-      'AUTHORIZER_CLASS_NAME',
-      "Polymq has only Kafka's standard authorizer, so this one has no effect",
-    );
+    variables.close('AUTHORIZER_CLASS_NAME', "Polymq has only Kafka's standard authorizer");
     return;
   }
   variables.set('authorizer', 'AUTHORIZER_CLASS_NAME', true);
   if (superUsers.length > 0) variables.set('superUsers', 'SUPER_USERS', superUsers.join(';'));
+  else if (!hasOwnSuperUsers && allowsEveryone?.toLowerCase() !== 'true')
+    variables.warn(
+      'AUTHORIZER_CLASS_NAME',
+      'without KAFKA_SUPER_USERS, no ACL restricts the users of the configuration or the clients without a login',
+    );
   if (allowsEveryone !== undefined)
     variables.set('allowEveryoneIfNoAclFound', 'ALLOW_EVERYONE_IF_NO_ACL_FOUND', allowsEveryone);
 }
 
-function jaasFileOf(variables: Variables): string {
+/** Empty if none is named, and undefined if it cannot be read. */
+function jaasFileOf(variables: Variables): string | undefined {
   const [, path] =
     /-Djava\.security\.auth\.login\.config=+"?([^\s"]+)/.exec(variables.take('OPTS') ?? '') ?? [];
   try {
@@ -85,6 +98,6 @@ function jaasFileOf(variables: Variables): string {
   } catch (error) {
     if (!(error instanceof FileError)) throw error;
     variables.warnings.push(error.message);
-    return '';
+    return undefined;
   }
 }

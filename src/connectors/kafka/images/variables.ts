@@ -60,6 +60,12 @@ export class Variables {
     this.warnings.push(`${this.#variableOf(name)}: ${text}`);
   }
 
+  /** For a variable that guards Kafka's ports and has no effect here. */
+  close(name: string, reason: string): void {
+    this.set('enable', name, false);
+    this.warn(name, `${reason}. So Kafka stays closed, unless CONNECTORS_KAFKA_ENABLE is set`);
+  }
+
   #variableOf(name: string): string {
     return this.#entries.get(name)?.variable ?? `KAFKA_${name}`;
   }

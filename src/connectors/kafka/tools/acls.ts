@@ -38,7 +38,9 @@ const ROLES: Readonly<Record<'producer' | 'consumer', Partial<Record<ResourceTyp
 
 /** The common uses of `kafka-acls`. */
 export async function kafkaAcls(args: string[], { connect, print }: ToolContext): Promise<void> {
-  const options = parseArgs({ args, options: OPTIONS }).values;
+  // Scripts often name the cluster after --cluster, and Kafka's tool ignores that.
+  const known = args.filter((word, i) => word !== CLUSTER.name || args[i - 1] !== '--cluster');
+  const options = parseArgs({ args: known, options: OPTIONS }).values;
   const action = actionOf(options, ['add', 'remove', 'list']);
   const resources = resourcesOf(options);
   if (action === 'list') return list(await connect(options), resources, options.principal, print);
