@@ -254,7 +254,8 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         await f.broker.send(texts.map((body) => message(body, { policy: { delayMs: 500 } })));
         await f.broker.send(texts.map((body) => message(body, { policy: { expirationMs: 500 } })));
         f.harness.clock.advance(500);
-        await f.broker.pendingDeadLetters(dead);
+        // Expiry may take several turns, and the dead letters may have to reach another partition.
+        await expect.poll(() => f.broker.peek(dead, 20)).toHaveLength(texts.length);
         expect((await f.receive({ max: 20 })).map(text)).toEqual(texts);
         expect((await f.receive({ channel: dead, max: 20 })).map(text)).toEqual(texts);
       });

@@ -186,11 +186,17 @@ it('a Kafka producer cannot go on after CONNECTORS_KAFKA_TRANSACTIONAL_ID_EXPIRA
     await transaction.commit();
     await until('the end of the transaction', () => stateOfId() === 'CompleteCommit');
   };
+  // The broker closes idle connections meanwhile, and kafkajs fails if it uses one before it has noticed that.
+  const rest = async (ms: number): Promise<void> => {
+    await producer.disconnect();
+    clock.advance(ms);
+    await producer.connect();
+  };
   await producer.connect();
   await send();
-  clock.advance(15 * MINUTE_MS);
+  await rest(15 * MINUTE_MS);
   await send();
-  clock.advance(30 * MINUTE_MS);
+  await rest(30 * MINUTE_MS);
   await until('the expiry of the id', () => stateOfId() === undefined);
   await expect(send()).rejects.toThrow(/producer id which is not currently assigned/i);
 });
