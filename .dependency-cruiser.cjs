@@ -1,4 +1,4 @@
-/** The layers of docs/architecture.md as rules: one-way imports, no cycles. */
+/** The layers of docs/internals/architecture.md as rules: one-way imports, no cycles. */
 const outside = (layers) => `^src/(?!(${layers})/)`;
 
 /** The parts of the core, from the bottom up. A part imports only itself and those before it, type imports included. */

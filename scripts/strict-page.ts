@@ -54,7 +54,7 @@ STRICT_POINTS=all,-sqs-purged-recently polymq dev --strict
 At a point that is not enforced, the broker remembers what it would have refused, with the rule and the resource, for up to ${STRICT_LIMITS.resourcesMax} resources of a point.
 
 - \`polymq exec\` prints the list when its command ends. This does not change the exit code.
-- The [console](console.md) has it under Strict mode, and the [admin API](admin-api.md) at \`GET /api/v1/strict\`. Each node of a cluster has its own list, which lasts until it stops.
+- The [console](console.md) has it under Strict mode, and the [admin API](reference/admin-api.md) at \`GET /api/v1/strict\`. Each node of a cluster has its own list, which lasts until it stops.
 - The log has one warning for each point and resource. With \`startTestBroker\`, that is a process warning of the type \`PolymqWarning\`, which Node.js prints.
 - The HTTP test API has it in the field \`warnings\` of each response that it applies to.
 

@@ -51,7 +51,10 @@ export async function publish(files: readonly string[]): Promise<void> {
   const rows = headlineTable(runs.flatMap(({ table }) => table));
   await replaceResults('README.md', readmeTable(rows));
   await replaceResults('docs/performance.md', headlineSection(rows, keepRows(runs, isHeadlineRow)));
-  await replaceResults('docs/performance-details.md', section(keepRows(runs, (row) => !isHeadlineRow(row))));
+  await replaceResults(
+    'docs/internals/performance-details.md',
+    section(keepRows(runs, (row) => !isHeadlineRow(row))),
+  );
   await writeFormatted(PUBLISHED, JSON.stringify(runs));
   writeFileSync(join(REPOSITORY, 'docs', CHART), drawChart(barsOf(rows)));
 }

@@ -50,7 +50,7 @@ FIXTURES_OF_OTHER_SERVICES = """create_lambda_function create_rest_apigw deploy_
     kinesis_create_stream lambda_su_role s3_bucket s3_create_bucket s3_empty_bucket wait_for_stream_ready""".split()
 # These tests expect other results from LocalStack than from AWS. Polymq must give AWS's.
 AS_ON_AWS = ("test_message_retention", "test_marker_serialization_json_protocol")
-# By the start of the test's name. The run fails if one of them passes. docs/compatibility.md lists them too.
+# By the start of the test's name. The run fails if one of them passes. docs/reference/compatibility.md lists them too.
 EXPECTED_FAILURES = {
     "test_inflight_message_requeue": "a message whose visibility timeout expires goes to the tail, as in KubeMQ",
     "test_list_queues_pagination": "expects LocalStack's queue URLs",

@@ -39,7 +39,9 @@ describe('the repository', () => {
     const routes = Object.entries(paths).flatMap(([path, methods]) =>
       Object.keys(methods).map((method) => `${method.toUpperCase()} ${path.replace('/api/v1', '')}`),
     );
-    const listed = [...read('docs/admin-api.md').matchAll(/`([A-Z]+ \/.*?)`/g)].map((match) => match[1]);
+    const listed = [...read('docs/reference/admin-api.md').matchAll(/`([A-Z]+ \/.*?)`/g)].map(
+      (match) => match[1],
+    );
     expect(listed.sort()).toEqual(routes.sort());
   });
 

@@ -70,7 +70,7 @@ export const AMQP_POINTS = strictPoints('RabbitMQ: AMQP 0-9-1, AMQP 1.0 and STOM
     level: 'optional',
     isExtension: true,
     rule: 'A queue cannot have `x-group-mode`, which RabbitMQ ignores. A policy that is set through the management API cannot have `group-mode`, which RabbitMQ refuses.',
-    otherwise: 'The queue has [message groups](message-groups.md).',
+    otherwise: 'The queue has [message groups](reference/message-groups.md).',
     source: `[Queues](${DOCS}/queues#optional-arguments)`,
   },
   'rabbitmq-password-and-hash': {

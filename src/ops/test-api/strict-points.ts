@@ -4,12 +4,12 @@ export const TEST_KIT_POINTS = strictPoints('Test kit', {
   'unknown-channel': {
     rule: '`expectNoMessage`, `waitUntilIdle` and `trace` must name a channel that exists, or has had a message since the last reset.',
     otherwise: 'The check passes, and the trace is empty.',
-    source: '[Channel names](test-reference.md#channel-names)',
+    source: '[Channel names](reference/test-reference.md#channel-names)',
   },
   'untraced-property': {
     rule: '`expectNoMessage` must not depend on a property that the trace lacks, such as `deliveryCount`.',
     otherwise: 'The property matches no value, so the check passes.',
-    source: '[Properties](test-reference.md#properties)',
+    source: '[Properties](reference/test-reference.md#properties)',
   },
   'text-without-schema': {
     rule: "`expectNoMessage` must not compare `text` or a `key` with a record whose schema is not in the broker's registry.",
@@ -19,13 +19,13 @@ export const TEST_KIT_POINTS = strictPoints('Test kit', {
   'inapplicable-fault': {
     rule: 'A fault must name a channel that exists, and a kind and an operation that the channel has.',
     otherwise: 'The fault is added, and applies only if such a channel is created.',
-    source: '[Faults](faults.md#fields)',
+    source: '[Faults](reference/faults.md#fields)',
   },
   'ineffective-fault': {
     level: 'optional',
     rule: 'A fault must be able to take effect on its channel, which `slow` on pushed messages, for example, cannot.',
     otherwise: 'The fault is added, and never applies.',
-    source: '[Faults](faults.md#what-each-resource-supports)',
+    source: '[Faults](reference/faults.md#what-each-resource-supports)',
   },
   'idle-with-unread-log': {
     level: 'optional',
@@ -37,7 +37,7 @@ export const TEST_KIT_POINTS = strictPoints('Test kit', {
     level: 'optional',
     rule: '`waitUntilIdle` waits for the messages that a `delay` fault holds back.',
     otherwise: 'They count as delayed.',
-    source: '[Faults](faults.md#faults-on-messages)',
+    source: '[Faults](reference/faults.md#faults-on-messages)',
   },
   'reset-with-held-messages': {
     level: 'optional',

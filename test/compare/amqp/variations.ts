@@ -54,7 +54,7 @@ function enlargeBodies(steps: Steps): Steps {
   });
 }
 
-/** Whether docs/message-groups.md says that groups make a difference to this queue. */
+/** Whether docs/reference/message-groups.md says that groups make a difference to this queue. */
 function differsWithGroups(steps: readonly Step[], name: string): boolean {
   const declarations = stepsOf(steps, 'queue').flatMap((step) =>
     step.name === name ? [step.args ?? {}] : [],

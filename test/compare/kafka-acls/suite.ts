@@ -69,7 +69,7 @@ export const suite: Suite<Step> = {
   referenceName: 'Kafka',
   missing:
     javaWithKafka() === undefined ? "Java or Kafka's jars are missing. Run `npm run test:setup`." : undefined,
-  page: 'docs/kafka-acls.md',
+  page: 'docs/reference/kafka-acls.md',
   environment: { ...SETUPS[setup], STRICT_POINTS: 'kafka-auto-creation' },
   differences: setup === 'secured' ? [SHARED_RATE] : [],
   clusterDifferences: [],

@@ -1,4 +1,4 @@
-/* Finds the AMQP queues to which groups with distinct keys must make no difference. docs/message-groups.md has the exceptions. */
+/* Finds the AMQP queues to which groups with distinct keys must make no difference. docs/reference/message-groups.md has the exceptions. */
 import { findAttribute, type Copy } from '../model/copy.js';
 import { KINDS } from '../model/kinds/index.js';
 import { Model } from '../model/model.js';

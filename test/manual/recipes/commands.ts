@@ -14,7 +14,7 @@ const deadLetters = (...bodies: string[]): string =>
   ].join('\n');
 
 export const COMMANDS: Recipes = {
-  'docs/command-line.md': {
+  'docs/reference/command-line.md': {
     blocks: {
       'sns.steps.fifo': {
         before: 'polymq resources create pubsub-topic orders\npolymq resources create sns-topic steps.fifo',
@@ -26,7 +26,7 @@ export const COMMANDS: Recipes = {
       },
     },
   },
-  'docs/admin-api.md': { blocks: { 'orders/browse': { prints: 'hello' } } },
+  'docs/reference/admin-api.md': { blocks: { 'orders/browse': { prints: 'hello' } } },
   'docs/mcp.md': {
     blocks: {
       mcpServers: {
@@ -43,7 +43,7 @@ export const COMMANDS: Recipes = {
       },
     },
   },
-  'docs/messages.md': {
+  'docs/reference/messages.md': {
     setUp: devWith(`connectors: {
       aws: { queues: [{ name: orders, deadLetter: { queue: orders-dlq, maxReceiveCount: 1 } }, orders-dlq, parked], topics: [orders] },
       amqp: { queues: [jobs], exchanges: [{ name: orders, type: topic }] },
@@ -74,7 +74,7 @@ export const COMMANDS: Recipes = {
       'saved.jsonl': { before: 'polymq send sqs.orders-dlq saved', after: 'polymq search sqs.orders saved' },
     },
   },
-  'docs/resources.md': {
+  'docs/reference/resources.md': {
     blocks: {
       '$ polymq topology': {
         before: `polymq resources create sns-topic shop

@@ -50,7 +50,7 @@ export const KITS: Recipes = {
       },
     },
   },
-  'docs/faults.md': {
+  'docs/reference/faults.md': {
     setUp: '',
     blocks: {
       'mq.faults.list': withKit(),

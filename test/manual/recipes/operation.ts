@@ -84,7 +84,7 @@ export const OPERATION: Recipes = {
   },
   'docs/storage.md': { setUp: 'polymq serve\npolymq send orders hello\nstop_server' },
   'docs/single-node.md': { setUp: '' },
-  'docs/upgrade-notes.md': { setUp: 'polymq serve' },
+  'docs/reference/upgrade-notes.md': { setUp: 'polymq serve' },
   'docs/backup-and-upgrade.md': {
     ...WITH_NATS,
     setUp: `${WITH_NATS.setUp}\npolymq serve\npolymq send orders kept`,
@@ -160,11 +160,11 @@ export const OPERATION: Recipes = {
       AUTHORIZATION_FILE_PATH: { before: 'stop_server' },
     },
   },
-  'docs/owners.md': {
+  'docs/reference/owners.md': {
     setUp: `${SECURED}\npolymq users add billing`,
     blocks: { deliveries: { prints: '"deliveries":[]' } },
   },
-  'docs/identity-providers.md': {
+  'docs/reference/identity-providers.md': {
     // The provider does not answer, which the page allows for.
     setUp: 'polymq secure etc\n. etc/admin.env',
     blocks: {

@@ -2,7 +2,7 @@
 import { codeOf } from '../blocks.js';
 import { devWith, WITH_AWSL, withKit, type Recipes } from './common.js';
 
-const REGISTER_ORDER = codeOf('docs/schema-registry.md', 'curl localhost:8081')
+const REGISTER_ORDER = codeOf('docs/reference/schema-registry.md', 'curl localhost:8081')
   .join('')
   .split('terminal:\n')[1]!;
 const RABBITMQADMIN = '"$CACHE"/rabbitmq/lib/rabbitmq/plugins/rabbitmq_management-*/priv/www/cli';
@@ -11,7 +11,7 @@ const CERTIFICATE = codeOf('docs/protocols/service-bus.md', 'openssl req').join(
 
 export const PROTOCOLS: Recipes = {
   'docs/protocols/aws.md': { blocks: { 'awsl() {': { needs: ['aws'] } } },
-  'docs/inspecting-aws.md': {
+  'docs/reference/inspecting-aws.md': {
     ...WITH_AWSL,
     blocks: { 'one coffee': { prints: '<Body>one coffee' }, 'sms-messages': { prints: 'Your code is 1234' } },
   },
@@ -32,7 +32,7 @@ export const PROTOCOLS: Recipes = {
       ),
     },
   },
-  'docs/triggers.md': {
+  'docs/reference/triggers.md': {
     setUp: '',
     blocks: {
       'node handler.mjs': {
@@ -47,7 +47,7 @@ export const PROTOCOLS: Recipes = {
       },
     },
   },
-  'docs/other-aws-services.md': {
+  'docs/reference/other-aws-services.md': {
     needs: ['aws', '"$CACHE/sdks/python-other-services/bin/moto_server"'],
     setUp: `${WITH_AWSL.setUp}\nawslocal() { awsl "$@"; }\n. "$CACHE/sdks/python-other-services/bin/activate"`,
     blocks: {
@@ -59,7 +59,7 @@ export const PROTOCOLS: Recipes = {
       },
     },
   },
-  'docs/namespaces.md': {
+  'docs/reference/namespaces.md': {
     setUp: 'NAMESPACES_ENABLE=true polymq dev',
     blocks: { 'list-queues': { needs: ['aws'], prints: '111111111111/orders' } },
   },
@@ -138,7 +138,7 @@ export const PROTOCOLS: Recipes = {
       },
     },
   },
-  'docs/message-groups.md': {
+  'docs/reference/message-groups.md': {
     setUp: devWith('connectors: { amqp: { managementEnable: true } }'),
     blocks: {
       'by-customer': {
@@ -147,7 +147,7 @@ export const PROTOCOLS: Recipes = {
       },
     },
   },
-  'docs/shovels.md': { blocks: { 'parameters/shovel': { prints: '"name":"orders"' } } },
+  'docs/reference/shovels.md': { blocks: { 'parameters/shovel': { prints: '"name":"orders"' } } },
   'docs/protocols/mqtt.md': {
     setUp: devWith(
       'connectors: { mqtt: { sessions: [{ name: archiver, subscriptions: [{ filter: "sensors/#", qos: 1 }] }] } }',
@@ -187,7 +187,7 @@ export const PROTOCOLS: Recipes = {
       },
     },
   },
-  'docs/schema-registry.md': {
+  'docs/reference/schema-registry.md': {
     setUp: '',
     blocks: {
       'curl localhost:8081': { prints: '"id":1' },

@@ -36,7 +36,7 @@ export const START: Recipes = {
     setUp: '',
     blocks: { 'node --test': { count: 2, replace: { 'shop.test.mjs': 'shop.test.mjs || true' } } },
   },
-  'docs/first-change.md': {
+  'docs/internals/first-change.md': {
     setUp: 'cd "$CLONE"',
     blocks: {
       'lists the tags': { run: 'npx --no vitest run tag-order || true', prints: '1 failed' },
@@ -47,7 +47,7 @@ export const START: Recipes = {
       'npm run check': { notRun: "These are CI's own steps." },
     },
   },
-  'docs/architecture.md': { blocks: { '──': { count: 2, notRun: 'It is a diagram.' } } },
+  'docs/internals/architecture.md': { blocks: { '──': { count: 2, notRun: 'It is a diagram.' } } },
   'docs/install.md': {
     setUp: `${IN_CLONE}\nmkdir -p /path/to\nnpm pack --silent --pack-destination /path/to`,
     blocks: {
@@ -77,20 +77,20 @@ export const START: Recipes = {
       '--against-broker': { replace: { 'https://mq-1:8080 --token "$TOKEN"': 'http://127.0.0.1:8080' } },
     },
   },
-  'docs/compatibility.md': {
+  'docs/reference/compatibility.md': {
     setUp: `${NEW_PROJECT}\nnpm pkg set scripts.test='printenv POLYMQ_API'`,
   },
   'docs/import.md': {
     setUp: `cp ${SAMPLES}/{elasticmq.conf,template.yaml,serverless.yml} .`,
   },
-  'docs/import-terraform.md': {
+  'docs/reference/import-terraform.md': {
     setUp: 'cp -r "$FIXTURES/infra" .',
     blocks: {
       // Terraform needs its providers to show a state, and cannot download them here.
       'terraform show': { replace: { 'terraform show -json': 'cat infra/state.json' }, prints: 'orders' },
     },
   },
-  'docs/import-azure.md': {
+  'docs/reference/import-azure.md': {
     setUp: `${COPY_EMULATOR_CONFIG}\ncp "$FIXTURES"/arm/* .`,
     blocks: {
       // The Bicep compiler is in none of our registries. The fixture is a template that it could have written.

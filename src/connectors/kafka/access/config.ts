@@ -62,12 +62,12 @@ export type QuotaDefinition = v.InferOutput<typeof quotaDefinition>;
 export const accessSettings = {
   acls: listSetting(
     aclDefinition,
-    '[ACLs](kafka-acls.md#declare-them) to add at every start. A broker that enforces no ACLs does not start with one, unless it is `optional`.',
+    '[ACLs](reference/kafka-acls.md#declare-them) to add at every start. A broker that enforces no ACLs does not start with one, unless it is `optional`.',
     { declarations: true },
   ),
   quotas: listSetting(
     quotaDefinition,
-    '[Byte rates](kafka-acls.md#declare-them) to set at every start, for a user, a client id or both. A rate of 0 removes it. ' +
+    '[Byte rates](reference/kafka-acls.md#declare-them) to set at every start, for a user, a client id or both. A rate of 0 removes it. ' +
       'A broker without an administrator does not start with one, unless it is `optional`.',
     { declarations: true },
   ),

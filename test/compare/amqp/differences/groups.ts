@@ -18,7 +18,7 @@ export const GROUP_DIFFERENCES: readonly Difference<Step>[] = [
     reason:
       'Groups promise no order between different keys, and a message that keeps failing must not hold up the others.',
     documented: 'A requeued message stays first in its group. The other groups go on, and take turns',
-    page: 'docs/message-groups.md',
+    page: 'docs/reference/message-groups.md',
     explains: (seen) =>
       isConfinedTo(seen, (queue) => has(seen, queue, 'group-mode') && hasRedelivered(seen, queue)) &&
       hasSameMessages(seen),

@@ -9,7 +9,7 @@ import {
 import { MESSAGE_EVENT_KINDS, type MessageEventKind } from '../../../../src/core/ports/observer.js';
 import { openSample, SAMPLES, type Sample } from './samples.js';
 
-export const PAGE = new URL('../../../../docs/faults.md', import.meta.url);
+export const PAGE = new URL('../../../../docs/reference/faults.md', import.meta.url);
 /** The part of the page that is generated. */
 export const TABLE = /(?<=<!-- generated: resource-checks -->)[^]*(?=<!-- \/generated -->)/;
 export const DELAY_MS = 3_600_000;

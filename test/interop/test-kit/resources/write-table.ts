@@ -1,4 +1,4 @@
-// `npm run generate -- checks`: writes the table of each resource's faults and events into docs/faults.md.
+// `npm run generate -- checks`: writes the table of each resource's faults and events into docs/reference/faults.md.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { formatted } from '../../../../scripts/formatted.js';
