@@ -16,6 +16,8 @@ export interface Block {
   readonly file: string | undefined;
 }
 
+/** A diagram is no example, so it is left out here. The site's build checks its syntax. */
+const DIAGRAM = 'mermaid';
 const FENCE = /^( *)(`{3,}|~{3,})\s*(\S*)/;
 const NAME_IN_SENTENCE = /`([\w./-]+\.\w+)`:$/;
 const NAME_IN_COMMENT = /^(?:#|\/\/) ([\w-]+\.\w+)\n/;
@@ -43,7 +45,7 @@ export function parseBlocks(page: string, text: string): Block[] {
       .map((line) => `${line.slice(indent.length)}\n`)
       .join('');
     const file = NAME_IN_SENTENCE.exec(lines[at - 2] ?? '')?.[1] ?? NAME_IN_COMMENT.exec(code)?.[1];
-    blocks.push({ page, line: at + 1, headings, language, code, file });
+    if (language !== DIAGRAM) blocks.push({ page, line: at + 1, headings, language, code, file });
     at = end;
   }
   return blocks;

@@ -49,6 +49,13 @@ describe('the plan of a page', () => {
     expect(plan(fenced(language, 'a')).problems).toEqual([expect.stringContaining('needs a step')]);
   });
 
+  it('leaves a diagram out, also of the blocks under a heading', () => {
+    const text = fenced('mermaid', 'flowchart LR\n  a --> b') + fenced('sh', 'ls');
+    const { planned, problems } = plan(text, { '## Steps': { prints: 'a' } });
+    expect(planned.map(({ block }) => block.language)).toEqual(['sh']);
+    expect(problems).toEqual([]);
+  });
+
   it('runs a named file that no other block uses', () => {
     const file = `Save \`a.mjs\`:\n\n${fenced('js', 'a()')}`;
     expect(plan(file).planned[0]).toMatchObject({ file: 'a.mjs', run: 'node "$FILE"' });
