@@ -1,7 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { join, relative } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { brokenLinks, linksOf } from '../../scripts/site/links.js';
 import { SETTINGS } from '../../src/app/settings.js';
 
 const root = join(import.meta.dirname, '../..');
@@ -18,12 +19,8 @@ const read = (file: string): string => readFileSync(join(root, file), 'utf8');
 describe('the repository', () => {
   const pages = files.filter((file) => file.endsWith('.md'));
 
-  it.each(pages)('%s links to files that are there', (page) => {
-    const links = [...read(page).matchAll(/\]\(([^)#\s]+)(#[^)]*)?\)/g)].map((match) => match[1] ?? '');
-    const broken = links
-      .filter((link) => !/^[a-z]+:/.test(link))
-      .filter((link) => !existsSync(join(root, dirname(page), decodeURIComponent(link))));
-    expect(broken).toEqual([]);
+  it.each(pages)('%s links to files and headings that are there', (page) => {
+    expect(brokenLinks(root, page, linksOf(read(page)))).toEqual([]);
   });
 
   it("lists every page of the manual in the manual's index", () => {
