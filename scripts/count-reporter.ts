@@ -20,10 +20,17 @@ function printSlowest(modules: readonly TestModule[]): void {
   for (const { path, ms } of slowest) console.log(`${(ms / 1000).toFixed(1).padStart(7)} s  ${path}`);
 }
 
-/** .ci/run repeats these lines at its end. */
-function printFailure(module: TestModule, name: string, errors: readonly { message: string }[] = []): void {
-  const reason = errors[0]?.message.replaceAll(/\s+/g, ' ').slice(0, REASON_LENGTH_MAX) ?? '';
-  console.log(`Failed: ${module.relativeModuleId} > ${name}: ${reason}`);
+interface Failure {
+  readonly message: string;
+}
+
+function reasonOf(error: Failure | undefined): string {
+  return error?.message.replaceAll(/\s+/g, ' ').slice(0, REASON_LENGTH_MAX) ?? '';
+}
+
+/** .ci/run repeats the lines that begin with `Failed: ` at its end. */
+function printFailure(module: TestModule, name: string, errors: readonly Failure[] = []): void {
+  console.log(`Failed: ${module.relativeModuleId} > ${name}: ${reasonOf(errors[0])}`);
 }
 
 export default class CountReporter implements Reporter {
@@ -42,9 +49,10 @@ export default class CountReporter implements Reporter {
     console.log(`${this.#finished} of ${this.#files} files after ${Math.round(this.#printedAt / 1000)} s`);
   }
 
-  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
+  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly Failure[]): void {
     printSlowest(modules);
     const counts: Counts = { passed: 0, failed: unhandledErrors.length, skipped: 0 };
+    for (const error of unhandledErrors) console.log(`Failed: an unhandled error: ${reasonOf(error)}`);
     for (const module of modules) {
       const skippedBefore = counts.skipped;
       for (const test of module.children.allTests()) {

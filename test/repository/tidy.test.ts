@@ -55,6 +55,11 @@ describe('the repository', () => {
     expect(found).toEqual([]);
   });
 
+  it("registers no hook while a test's helper is loaded, because only the first file of a process would get it", () => {
+    const helpers = files.filter((file) => /^test\/.*(?<!\.test|\.setup)\.ts$/.test(file));
+    expect(helpers.filter((file) => /^(before|after)(All|Each)\(/m.test(read(file)))).toEqual([]);
+  });
+
   it('has exact versions only', () => {
     const { dependencies, devDependencies } = JSON.parse(read('package.json')) as Record<
       string,

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { afterAll, expect } from 'vitest';
+import { expect } from 'vitest';
 
-const PATIENTLY = { interval: 2, timeout: 60_000 };
+export const PATIENTLY = { interval: 2, timeout: 60_000 };
 const targets = new Map<string, Target>();
 
 const server = createServer((request, response) => {
@@ -21,7 +21,8 @@ const server = createServer((request, response) => {
   });
 });
 await once(server.listen(0, '127.0.0.1'), 'listening');
-afterAll(() => server.close().closeAllConnections());
+// The test files of one process share this module, so the server lasts as long as the process.
+server.unref();
 
 export const ORIGIN = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 

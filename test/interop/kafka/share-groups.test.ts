@@ -1,4 +1,5 @@
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { BatchService } from '../../../src/core/log/batches/batch-service.js';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
 import { setGroup, ShareMember } from '../../support/kafka/share-member.js';
 import { batchOf, commit, connected, fetchFrom, produce, wireOf } from './kafka-server.js';
@@ -176,8 +177,11 @@ describe('a share group', () => {
     await mq.waitForMessage({ channel: ORDERS, event: 'acked', body: 'good', ...PATIENT });
     await mq.waitForMessage({ channel: ORDERS, event: 'dead-lettered', body: 'bad', ...PATIENT });
     await mq.waitForMessage({ channel: 'kafka.dlq.orders', body: 'bad', ...PATIENT });
+    const wait = vi.spyOn(BatchService.prototype, 'wait');
     const waiting = bob.fetch(WAIT);
     await mq.waitForConsumer({ channel: ORDERS, ...PATIENT });
+    // A fetch that begins after the deletion gets another error.
+    await expect.poll(() => wait).toHaveBeenCalled();
     await wire.call('DeleteTopics', 5, { topicNames: ['orders'] });
     expect(await waiting).toBe('UNKNOWN_TOPIC_ID');
   });

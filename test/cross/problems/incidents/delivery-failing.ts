@@ -1,3 +1,4 @@
+import { expect } from 'vitest';
 import type { ConfigOverrides } from '../../../../src/app/index.js';
 import { arnOf } from '../../../rig/clients/aws.js';
 import { eventBridge } from '../../../rig/clients/eventbridge.js';
@@ -6,7 +7,7 @@ import { serviceBus } from '../../../rig/clients/service-bus.js';
 import { sns } from '../../../rig/clients/sns.js';
 import { sqs } from '../../../rig/clients/sqs.js';
 import { bodies, type Scene } from '../scene.js';
-import { ORIGIN, Target } from '../targets.js';
+import { ORIGIN, PATIENTLY, Target } from '../targets.js';
 import { saying, type Cause, type Incident, type Row } from './incident.js';
 
 const INVOKE = '2015-03-31/functions';
@@ -163,7 +164,12 @@ const forwarding: Cause = async (scene) => {
   const setStatus = async (status: 'Active' | 'SendDisabled') =>
     client.admin.updateQueue({ ...(await client.admin.getQueue(to)), status });
   await setStatus('SendDisabled');
-  const meanwhile = () => client.send(name, bodies(1));
+  const waiting = async () => (await client.admin.getQueueRuntimeProperties(name)).transferMessageCount;
+  // The message is forwarded after its send has been confirmed.
+  const meanwhile = async (): Promise<void> => {
+    await client.send(name, bodies(1));
+    await expect.poll(waiting, PATIENTLY).toBe(0);
+  };
   return {
     expected: { message: saying(new RegExp(`every delivery to '${to}' has failed.* disabled`, 'i')) },
     meanwhile,
