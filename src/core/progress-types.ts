@@ -61,7 +61,7 @@ export interface QueueSample {
   readonly dropped: ReadonlyMap<DropReason, number> | undefined;
   /** The last message that a length limit has kept out. Each refusal makes a new object. */
   readonly lastRefusal: { readonly sender: string } | undefined;
-  /** A consumer is registered, or a receive waits. */
+  /** A consumer is registered, a receive waits, or a lock is held or waited for. */
   readonly hasReceivers: boolean;
   readonly lastReceiveAt: number;
   readonly holdings: readonly Holding[];

@@ -59,9 +59,11 @@ export interface QueueLoad {
 export interface QueueActivity {
   /** Unix ms when the oldest ready or in-flight message was enqueued; 0 = none. An estimate beyond 1,000 groups or leases. */
   readonly oldestEnqueuedAt: number;
+  /** Unix ms since which it has always had a ready message, at the earliest the start; 0 = it has none. A leader of 0.7.0 leaves it out. */
+  readonly readySince?: number | undefined;
   /** Unix ms when the last receive began; 0 = none since the start. */
   readonly lastReceiveAt: number;
-  /** The same, or when a wait or a consumer last ended. */
+  /** The same, or when a wait, a consumer or a lock last ended. While a lock is held, it is the present. */
   readonly lastUsedAt: number;
   /** The first 100 consumers and waiting receives. */
   readonly receivers: readonly QueueReceiver[];

@@ -444,7 +444,9 @@ export class QueueService {
       parked: (one ? queue.parked : groupedQueue.parked) || undefined,
       heldDeadLetters: this.#core.queues.heldDeadLetters.of(groupedQueue)?.bySlot.size,
       load: isLimited(groupedQueue.settings) ? losslessLoad(this.#core.queues, groupedQueue) : undefined,
-      activity: withActivity ? activityOf(groupedQueue, this.#core.queues.table) : undefined,
+      activity: withActivity
+        ? activityOf(groupedQueue, this.#core.queues.table, this.#core.clock.now())
+        : undefined,
     };
     // `firstSequence` scans every member, so with many members it is computed on access.
     return isSmall

@@ -286,6 +286,7 @@ function readGroupedQueue(r: ByteReader, core: CoreContext): void {
     else if (group === name) readMember(r, directory.createKeyedGroup(memberId, groupedQueue));
     else readMember(r, directory.createGroup(memberId, group, groupedQueue));
   }
+  if (groupedQueue.ready > 0) core.queues.noteFirstReady(groupedQueue);
 }
 
 function readMember(r: ByteReader, member: Queue): void {

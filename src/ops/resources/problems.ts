@@ -12,8 +12,8 @@ import { STRAY_QUEUE } from './stray-queues.js';
 import type { ResourceStats, ResourceView } from './view.js';
 import type { Resource } from '../../connectors/kit/resources/resources.js';
 
-/** A queue that was polled this recently has a consumer. */
-const POLLED_RECENTLY_MS = 60_000;
+/** A consumer may be away for this long: between two polls, during a restart, or before its first message. */
+const ABSENCE_MS_MAX = 60_000;
 /** A dead-letter queue is growing if it holds more than it did this long ago. */
 const GROWTH_MINUTES = 5;
 /** Most missing resources that one node's problems name. */
@@ -180,7 +180,8 @@ export class Problems {
     const { ready = 0, delayed = 0, inFlight = 0, idleMs = Infinity } = stats;
     const depth = ready + delayed + inFlight;
     if (depth === 0) return undefined;
-    const isConsumed = isPushed || inFlight > 0 || idleMs < POLLED_RECENTLY_MS;
+    const { unusedMs = Infinity, readyMs = Infinity } = (resource && this.#view.absenceOf(resource)) ?? {};
+    const isConsumed = isPushed || inFlight > 0 || Math.min(idleMs, unusedMs) < ABSENCE_MS_MAX;
     const deadLetters = this.#deadLetterQueues.get(id);
     // A retry loop sends dead letters back through the exchange of the work queue, which is no dead-letter queue.
     if (deadLetters !== undefined && (deadLetters.isDirect || !isConsumed)) {
@@ -193,9 +194,7 @@ export class Problems {
           )
         : problem('dead-letters', `This dead-letter queue ${holds}.`);
     }
-    if (ready === 0 || isConsumed) return undefined;
-    // A consumer that has just left may be restarting.
-    if (resource !== undefined && this.#view.unusedMsOf(resource) < POLLED_RECENTLY_MS) return undefined;
+    if (ready === 0 || isConsumed || readyMs < ABSENCE_MS_MAX) return undefined;
     return problem('no-consumer', `It has ${messages(ready)} ready and no consumer.`);
   }
 }
@@ -220,7 +219,7 @@ function subjectOfSource({ manager, parts }: ResourceView, { source: { kind, cha
 
 /** Consumers that choose their own partitions commit without being members, so a recent commit counts as a consumer. */
 function readerProblems({ lag = 0, consumers = 0, idleMs = Infinity }: ResourceStats): readonly Problem[] {
-  if (lag === 0 || consumers > 0 || idleMs < POLLED_RECENTLY_MS) return [];
+  if (lag === 0 || consumers > 0 || idleMs < ABSENCE_MS_MAX) return [];
   return [problem('no-consumer', `It is ${messages(lag)} behind and has no members.`)];
 }
 

@@ -217,13 +217,15 @@ export class ResourceView {
     };
   }
 
-  /** How long a queue has been without any consumer. Infinity if it has never had one. */
-  unusedMsOf({ role, channel }: Resource): number {
-    const stats = role === 'queue' ? this.parts.broker.queueStats(channel, true) : undefined;
-    const { lastUsedAt = 0, oldestEnqueuedAt = 0 } = stats?.activity ?? {};
-    // After a restart or a change of leader, only the messages that are gone show that it has had a consumer.
-    const since = lastUsedAt || ((stats?.firstSequence ?? 0) > 1 ? oldestEnqueuedAt : 0);
-    return since === 0 ? Infinity : this.parts.clock.now() - since;
+  /** How long a queue has been without any consumer, and how long it has had ready messages. Infinity if that is not known. */
+  absenceOf({ role, channel }: Resource): { readonly unusedMs: number; readonly readyMs: number } {
+    const { broker, clock } = this.parts;
+    const activity = role === 'queue' ? broker.queueStats(channel, true)?.activity : undefined;
+    const since = (time = 0): number => (time === 0 ? Infinity : clock.now() - time);
+    return {
+      unusedMs: since(activity?.lastUsedAt),
+      readyMs: since(activity?.readySince ?? activity?.oldestEnqueuedAt),
+    };
   }
 
   #deadLettersOf({ deadLetterQueues = [] }: Resource): number | undefined {

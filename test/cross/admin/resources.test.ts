@@ -10,10 +10,13 @@ import { SdkClients } from '../../support/clients/sdk-clients.js';
 import { urlOf, useServer } from '../../support/broker/server.js';
 
 const MEMORY = { alone: true, config: { store: { engine: 'memory' } } } as const;
+const WITH_CLOCK = { ...MEMORY, config: { ...MEMORY.config, testApi: { enable: true } } } as const;
+/** Long enough for a queue's consumers to be missed. */
+const A_MINUTE = { advanceMs: 60_000 };
 const PATIENT = { timeout: 30_000 };
 
 describe('the resource list with 2,000 queues', () => {
-  const server = useServer(MEMORY);
+  const server = useServer(WITH_CLOCK);
   const names = Array.from({ length: 2000 }, (_, i) => `q${String((i * 7919) % 2000).padStart(4, '0')}`);
 
   it('sorts, searches and pages over all of them', async () => {
@@ -41,6 +44,7 @@ describe('the resource list with 2,000 queues', () => {
     });
     expect(await api.names('search=sqs.ord')).toEqual(['Orders']);
 
+    await api.call('POST', 'test/clock', A_MINUTE);
     const topology = await api.topology('max=10');
     expect(topology).toMatchObject({ total: 2001, truncated: true, nodes: { length: 10 } });
     expect(topology.nodes.slice(0, 3).map(({ id }) => id)).toEqual([
@@ -61,7 +65,7 @@ describe('the resource list with 2,000 queues', () => {
 });
 
 describe('one resource', () => {
-  const server = useServer(MEMORY);
+  const server = useServer(WITH_CLOCK);
 
   it('is created, read and deleted, for every kind', async () => {
     const api = new AdminApi(server());
@@ -238,8 +242,8 @@ describe('one resource', () => {
       return `${code} ${out}${error}`;
     };
     expect(await run('resources kinds sqs-queue')).toMatch(/attributes.VisibilityTimeout +number +30/);
-    expect(await run('resources create amqp-queue cli.jobs --set x-message-ttl=60000')).toContain(
-      'arguments.x-message-ttl: 60000',
+    expect(await run('resources create amqp-queue cli.jobs --set x-message-ttl=600000')).toContain(
+      'arguments.x-message-ttl: 600000',
     );
     expect(
       await run('resources create amqp-binding amq.topic -s destination=cli.jobs -s routingKey=12'),
@@ -252,6 +256,7 @@ describe('one resource', () => {
     expect(await run('resources list CLI --sort ready -n 1')).toMatch(
       /amqp-queue +cli.jobs +1 [^]*2 more resources/,
     );
+    await new AdminApi(server()).call('POST', 'test/clock', A_MINUTE);
     expect(await run('topology cli.jobs')).toMatch(
       /! It has 1 message ready and no consumer[^]*-> AMQP queue cli.jobs \[binding 12]/,
     );

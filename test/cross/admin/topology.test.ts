@@ -92,8 +92,9 @@ describe('the topology', () => {
     await api.create('amqp-queue', { name: 'work', arguments: { 'x-dead-letter-exchange': 'amq.fanout' } });
     await api.create('amqp-queue', { name: 'dead' });
     await api.create('amqp-binding', { source: 'amq.fanout', destination: 'dead' });
-    for (const channel of ['sqs.work', 'sqs.dead', 'amqp.default.dead', 'sns.unheard'])
-      await api.send(channel, 2);
+    await api.send('sqs.work', 2);
+    await tick(60_000);
+    for (const channel of ['sqs.dead', 'amqp.default.dead', 'sns.unheard']) await api.send(channel, 2);
     await tick();
     expect(problemsOf(await api.topology())).toEqual({
       'sns-topic:lost': 'missing-target',

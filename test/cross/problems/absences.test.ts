@@ -1,9 +1,13 @@
 // A consumer that is away for a moment raises no alarm, and hides none.
 import { describe, expect, it } from 'vitest';
 import { amqp } from '../../rig/clients/amqp.js';
+import type { Protocol } from '../../rig/clients/client.js';
 import { kafka } from '../../rig/clients/kafka.js';
-import { sqsFifo } from '../../rig/clients/sqs.js';
-import { bodies, LEASE_MS, take, useScenes, type Problem } from './scene.js';
+import { native } from '../../rig/clients/native.js';
+import { pubSub } from '../../rig/clients/pubsub.js';
+import { serviceBus, serviceBusTopic } from '../../rig/clients/service-bus.js';
+import { sqs, sqsFifo } from '../../rig/clients/sqs.js';
+import { bodies, LEASE_MS, STEP_MS, take, useScenes, type Problem } from './scene.js';
 
 const newScene = useScenes();
 const codesOf = (problems: readonly Problem[]): string[] => problems.map(({ code }) => code);
@@ -68,4 +72,68 @@ describe('a consumer that has just left', () => {
     await consumer.release(held);
     expect(codesOf(await scene.step())).toContain('group-blocked');
   });
+});
+
+describe('a consumer that has yet to come', () => {
+  it.each<Protocol>([amqp, sqs, pubSub, serviceBus, serviceBusTopic, native])(
+    'is missed only when messages of $name have waited for a minute',
+    async (protocol) => {
+      const scene = newScene();
+      const client = await scene.connect(protocol);
+      await client.create(scene.name);
+      await scene.steps(2);
+      await client.send(scene.name, bodies(1));
+      expect([...(await scene.problems()), ...(await scene.step())]).toEqual([]);
+      expect(codesOf(await scene.step())).toEqual(['no-consumer']);
+    },
+  );
+
+  it('has that minute again after a quiet time, from when a delayed message is due', async () => {
+    const scene = newScene();
+    const client = await scene.connect(sqs);
+    await client.create(scene.name);
+    await client.send(scene.name, bodies(1));
+    const consumer = await client.consume(scene.name, { prefetch: 0 });
+    await consumer.ack(await take(consumer, 1));
+    await client.send(scene.name, bodies(1, { delayMs: 3 * STEP_MS }));
+    expect(await scene.steps(4)).toEqual([]);
+    expect(codesOf(await scene.step())).toEqual(['no-consumer']);
+  });
+
+  it('is missed although no message lives for a minute', async () => {
+    const scene = newScene();
+    await scene.api.create('amqp-queue', { name: scene.name, arguments: { 'x-message-ttl': 50_000 } });
+    await scene.steps(3, () => scene.api.send(amqp.channelOf(scene.name)));
+    expect(codesOf(await scene.problems())).toContain('no-consumer');
+  });
+});
+
+it.each([serviceBus, serviceBusTopic])(
+  '$name: the holder of a session counts as a consumer until a minute after it has left',
+  async (protocol) => {
+    const scene = newScene();
+    const client = await scene.connect(protocol);
+    await client.create(scene.name, { leaseMs: 300_000, settings: { requiresSession: true } });
+    await client.send(scene.name, bodies(1, { key: 'next' }));
+    const { receiver } = await client.consume(scene.name, { session: 'first', prefetch: 0 });
+    expect(await scene.steps(3)).toEqual([]);
+    await receiver.close();
+    expect(await scene.step()).toEqual([]);
+    expect(codesOf(await scene.step())).toEqual(['no-consumer']);
+  },
+);
+
+it('the work queue of a retry loop is no dead-letter queue while its consumer restarts', async () => {
+  const scene = newScene();
+  const { api, name } = scene;
+  await api.create('amqp-exchange', { name, type: 'fanout' });
+  await api.create('amqp-queue', { name });
+  await api.create('amqp-binding', { source: name, destination: name });
+  await api.create('amqp-queue', { name: `${name}-wait`, arguments: { 'x-dead-letter-exchange': name } });
+  const worker = await scene.connect(amqp);
+  const consumer = await worker.consume(name);
+  await api.send(amqp.channelOf(name));
+  await take(consumer, 1);
+  await worker.close();
+  expect(await scene.step()).toEqual([]);
 });

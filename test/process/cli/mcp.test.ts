@@ -86,6 +86,7 @@ describe('polymq mcp', () => {
     await api.create('sns-topic', { name: 'seen' });
     await api.create('sns-subscription', { topic: 'seen', queue: 'seen' });
     await api.call('POST', 'logs/seen/events', { messages: [{ body: 'old' }, { body: 'new' }] });
+    await api.call('POST', 'test/clock', { advanceMs: 60_000 });
     const before = await api.call<{ messages: { ref: string }[] }>('GET', 'queues/sqs.seen/browse');
     const having = (fields: object): unknown => expect.arrayContaining([expect.objectContaining(fields)]);
     const calls: Record<string, readonly [Record<string, unknown>, object]> = {

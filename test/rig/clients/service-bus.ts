@@ -170,14 +170,14 @@ export class ServiceBusClient extends ServiceBusConnection implements Client {
 
 /** Sends to a topic, and receives from its one subscription. */
 class TopicClient extends ServiceBusClient {
-  override async create(name: string, options: QueueOptions = {}): Promise<void> {
+  override async create(name: string, options: EntityOptions = {}): Promise<void> {
     const conditions = Object.entries(options.filter ?? {}).map(([key, value]) => `${key} = '${value}'`);
     const rule = { name: 'filter', filter: { sqlExpression: conditions.join(' AND ') } };
     const settings = { ...receiveSettings(options), ...(options.filter && { defaultRuleOptions: rule }) };
     await this.run(async (abort) => {
       await this.admin.createTopic(name, { ...sendSettings(options), ...abort }).catch(unlessExisting);
       await this.admin
-        .createSubscription(name, SUBSCRIPTION, { ...settings, ...abort })
+        .createSubscription(name, SUBSCRIPTION, { ...settings, ...options.settings, ...abort })
         .catch(unlessExisting);
     });
   }

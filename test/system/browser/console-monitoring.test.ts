@@ -48,6 +48,7 @@ describe.skipIf(found === undefined)('monitoring in the console', () => {
     page().on('worker', () => layouts++);
     await see('stock.#', page().locator('.edge text'));
     await shop().publish('sns-topic/unread-news', 'hello');
+    await shop().admin('test/clock', { advanceMs: 60_000 });
     await page()
       .locator('.node.problem', { hasText: /SQS queue unread.*1 ready/s })
       .click();

@@ -58,7 +58,8 @@ export class LiveQueueSample implements QueueSample {
     this.renewed = queue.renewed;
     this.dropped = queue.dropped && new Map(queue.dropped);
     this.lastRefusal = queue.lastRefusal;
-    this.hasReceivers = queue.consumers.length + queue.waiters.size + (queue.locks?.acquirers.size ?? 0) > 0;
+    const lockUsers = queue.locks === undefined ? 0 : queue.locks.acquirers.size + queue.locks.held.size;
+    this.hasReceivers = queue.consumers.length + queue.waiters.size + lockUsers > 0;
     this.lastReceiveAt = queue.lastReceiveAt;
     if (this.inFlight + (queue.locks?.held.size ?? 0) === 0) {
       // A message that crashes its consumer spends most of its time waiting for the next one.

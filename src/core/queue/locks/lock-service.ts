@@ -232,6 +232,7 @@ export class LockService {
     if (lock.timeout >= 0) this.#core.timeouts.cancel(lock.timeout);
     lock.timeout = -1;
     lock.group.lock = undefined;
+    lock.group.groupedQueue.lastWaitEndedAt = this.#core.clock.now();
     lock.group.groupedQueue.locks?.held.delete(lock);
     lock.group.groupedQueue.locks?.unused.delete(lock);
     this.#count--;

@@ -7,11 +7,14 @@ const OLDEST_SEARCH_MAX = 1_000;
 /** Most consumers and waiting receives that are named. */
 const RECEIVERS_MAX = 100;
 
-export function activityOf(queue: GroupedQueue, table: MessageTable): QueueActivity {
+export function activityOf(queue: GroupedQueue, table: MessageTable, now: number): QueueActivity {
+  const { lastReceiveAt, lastWaitEndedAt, receivers, locks } = queue;
+  const isLocked = locks !== undefined && locks.held.size > 0;
   return {
     oldestEnqueuedAt: oldestEnqueuedAt(queue, table),
-    lastReceiveAt: queue.lastReceiveAt,
-    lastUsedAt: Math.max(queue.lastReceiveAt, queue.lastWaitEndedAt, queue.receivers?.lastLeft?.at ?? 0),
+    readySince: queue.ready > 0 ? queue.readySince : 0,
+    lastReceiveAt,
+    lastUsedAt: isLocked ? now : Math.max(lastReceiveAt, lastWaitEndedAt, receivers?.lastLeft?.at ?? 0),
     receivers: receiversOf(queue),
   };
 }

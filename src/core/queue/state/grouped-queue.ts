@@ -326,8 +326,11 @@ export class GroupedQueue extends MeteredChannel {
 
   /** Unix ms of the last receive; 0 = none yet. */
   lastReceiveAt = 0;
+  /** Unix ms when a waiting receive or a lock last ended. */
   lastWaitEndedAt = 0;
   ready = 0;
+  /** Unix ms when `ready` last rose from zero. */
+  readySince = 0;
   /** The body bytes of the ready messages of all members. */
   readyBytes = 0;
   /** The part of `bytes` that is not in the store. A dead letter stays there, even in a queue that is not durable. */

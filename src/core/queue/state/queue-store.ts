@@ -35,8 +35,8 @@ export interface SlotFields {
 }
 
 /**
- * The state of all queues and its transitions, without policy, clock or journal. Live traffic and replay use
- * the same code, so a restart reaches the state that the running broker had.
+ * The state of all queues and its transitions, without policy or journal. Live traffic and replay use
+ * the same code, so a restart reaches the state that the running broker had. No transition depends on the clock.
  */
 export class QueueStore {
   readonly table: MessageTable;
@@ -67,8 +67,10 @@ export class QueueStore {
   keepsEmpty = false;
   /** Messages and events that were set aside because their stored bytes are damaged. */
   damaged = 0;
+  readonly #clock: Clock | undefined;
 
   constructor(live: LiveExtents, violated?: OnViolation, clock?: Clock) {
+    this.#clock = clock;
     this.dedupIds = new DedupWindows(clock);
     this.table = new MessageTable(violated);
     this.directory = new Directory(this.table);
@@ -331,6 +333,11 @@ export class QueueStore {
     return true;
   }
 
+  /** Call when a queue that had no ready message gets one. */
+  noteFirstReady(groupedQueue: GroupedQueue): void {
+    groupedQueue.readySince = this.#clock?.now() ?? 0;
+  }
+
   /** Within a priority, messages are always ordered by sequence, so a restart keeps their order. */
   #makeReady(queue: Queue, slot: number): void {
     const table = this.table;
@@ -342,7 +349,7 @@ export class QueueStore {
     groupedQueue.keyed?.noteReady(queue);
     queue.ready++;
     queue.countReadyBytes(table.bodyBytes(slot));
-    groupedQueue.ready++;
+    if (groupedQueue.ready++ === 0) this.noteFirstReady(groupedQueue);
     this.armLife(groupedQueue, slot);
     const { retentionMs } = groupedQueue.settings;
     if (retentionMs > 0 && this.retention.of(groupedQueue.base.id) === undefined) {
