@@ -2,7 +2,7 @@ import type { BrokerError } from './errors.js';
 
 /**
  * Every reason for which the broker discards a message. The names are released as labels of `polymq_messages_dropped_total`, and
- * docs/monitoring.md explains them. `event` is the kind of the trace event. `isChosen` is false where the loss is a fault that nobody
+ * docs/reference/metrics.md explains them. `event` is the kind of the trace event. `isChosen` is false where the loss is a fault that nobody
  * asked for, and deploy/monitoring alerts on those.
  */
 export const DROP_REASONS = {

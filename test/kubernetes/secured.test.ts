@@ -1,3 +1,4 @@
+// A secured release, used as docs/kubernetes.md says.
 import { get } from 'node:https';
 import { describe, expect, it } from 'vitest';
 import { codeOf } from '../manual/blocks.js';
@@ -125,7 +126,7 @@ describe('a cluster with secure.enabled', () => {
 describe('a secured node from a tool that only renders the chart', () => {
   const namespace = new Namespace();
   const release = new Release(namespace);
-  const [USERS = ''] = codeOf('docs/kubernetes.md', '${ADMIN_PASSWORD}');
+  const [USERS = ''] = codeOf('docs/reference/helm-chart.md', '${ADMIN_PASSWORD}');
   const render = (secure: object, ...flags: string[]): Promise<string> => {
     const values = {
       image: imageValues(TARGET.image),

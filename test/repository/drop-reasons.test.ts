@@ -8,7 +8,7 @@ const ROOT = join(import.meta.dirname, '../..');
 const REASONS = Object.entries(DROP_REASONS);
 
 it('lists every reason for a drop in the manual', () => {
-  const manual = readFileSync(join(ROOT, 'docs/monitoring.md'), 'utf8');
+  const manual = readFileSync(join(ROOT, 'docs/reference/metrics.md'), 'utf8');
   const rows = [...manual.matchAll(/^\| `([\w-]+)` +\| (\S+) +\| (yes|no) /gm)].map((row) => row.slice(1));
   expect(rows).toEqual(
     REASONS.map(([name, { event, isChosen }]) => [

@@ -1,5 +1,5 @@
 /*
- * A storage quota, as docs/quotas.md describes it. The stored size of a message is not documented, so the model knows only bounds. Large
+ * A storage quota, as docs/reference/quota-details.md describes it. The stored size of a message is not documented, so the model knows only bounds. Large
  * messages in native queues fill the quota, and all other messages together are too few and too small to make a difference.
  */
 import { toBytes, type Resource } from '../script.js';

@@ -42,7 +42,6 @@ export const OPERATION: Recipes = {
           'exec polymq-1 polymq cluster status': 'config polymq-1',
         },
       },
-      '## NATS settings': { count: 2, testedBy: 'test/system/deploy/nats-settings.test.ts' },
       '## systemd': {
         needs: ['systemd-analyze', 'useradd'],
         // No service manager runs, so the unit is verified, enabled, and its command is started.
@@ -63,16 +62,12 @@ export const OPERATION: Recipes = {
       'image.repository=registry.example.com/polymq\n': rendered('kind: StatefulSet'),
       '--set mode=cluster': rendered('name: polymq-nats'),
       'helm test': onKubernetes('cluster'),
-      '### Configure': chartValues('priorityClassName: high-priority'),
-      'helm install nats': onKubernetes('own-nats'),
-      'nats-0.nats-headless': chartValues('kind: PodDisruptionBudget'),
+      '## Configure': chartValues('priorityClassName: high-priority'),
       '## Connect': chartValues('name: polymq-kafka'),
       'secure:\n': chartValues('name: polymq-admin'),
       'users add shop': onKubernetes('secured'),
       'kubectl delete pods': onKubernetes('cluster'),
       'networkPolicy:': chartValues('kind: NetworkPolicy'),
-      '### Keep users in a Secret': onKubernetes('secured'),
-      '### Use the files of `polymq secure`': secured(2),
       '## Scale': chartValues('kind: StatefulSet'),
       '## Upgrade': onKubernetes('cluster'),
       'kind: PersistentVolumeClaim': onKubernetes('cluster'),
@@ -82,7 +77,16 @@ export const OPERATION: Recipes = {
       '## Uninstall': onKubernetes('secured'),
     },
   },
-  'docs/storage.md': { setUp: 'polymq serve\npolymq send orders hello\nstop_server' },
+  'docs/reference/helm-chart.md': {
+    setUp: IN_CLONE,
+    needs: ['helm'],
+    blocks: {
+      'helm install nats': onKubernetes('own-nats'),
+      'nats-0.nats-headless': chartValues('kind: PodDisruptionBudget'),
+      '### Keep users in a Secret': onKubernetes('secured'),
+      '### Use the files of `polymq secure`': secured(2),
+    },
+  },
   'docs/single-node.md': { setUp: '' },
   'docs/reference/upgrade-notes.md': { setUp: 'polymq serve' },
   'docs/backup-and-upgrade.md': {
@@ -110,15 +114,27 @@ export const OPERATION: Recipes = {
       'can it lose a host': {
         before: `STORE_ENGINE=nats ${NATS_URL} polymq serve --all\npolymq resources create sqs-queue orders`,
       },
+    },
+  },
+  'docs/reference/cluster-failures.md': {
+    ...WITH_NATS,
+    blocks: {
       'accept-loss': {
-        before: `stop_server
+        before: `STORE_ENGINE=nats ${NATS_URL} polymq serve
+          stop_server
           ${DELETE_PARTITION_3}
           echo '{ store: { engine: nats }, nats: { url: "nats-1:4222" } }' > polymq.yaml`,
       },
+    },
+  },
+  'docs/reference/own-nats.md': {
+    ...WITH_NATS,
+    blocks: {
+      '## NATS settings': { count: 2, testedBy: 'test/system/deploy/nats-settings.test.ts' },
       'permissions {': { testedBy: 'test/system/nats/permissions.test.ts' },
     },
   },
-  'docs/cluster-health.md': {
+  'docs/reference/cluster-health.md': {
     needs: ['nats-server'],
     // The trial on one machine that cluster-hosts.md describes.
     setUp: `polymq cluster init cluster --hosts 127.0.0.2,127.0.0.3,127.0.0.4 --storage 1GiB
@@ -132,10 +148,14 @@ export const OPERATION: Recipes = {
     },
   },
   'docs/security.md': {
+    setUp: '',
+    blocks: { CONNECTORS_AWS_WEBHOOK_ALLOW: { after: 'polymq serve --config etc/polymq.yaml' } },
+  },
+  'docs/reference/logins.md': {
     setUp: 'export ADMIN_PASSWORD=admin-password BILLING_PASSWORD=billing-password',
     blocks: {
       SECURITY_CERT_FILENAME: {
-        before: `unset POLYMQ_API POLYMQ_TOKEN POLYMQ_CA\nexport STORE_PATH=other\n${OWN_CERTIFICATE}`,
+        before: OWN_CERTIFICATE,
         after: 'polymq serve --all\ncurl -fsS --cacert server.pem https://localhost:8080/ready',
       },
       CONNECTORS_AWS_CREDENTIALS: { after: 'polymq serve --all' },
@@ -163,6 +183,9 @@ export const OPERATION: Recipes = {
   'docs/reference/owners.md': {
     setUp: `${SECURED}\npolymq users add billing`,
     blocks: { deliveries: { prints: '"deliveries":[]' } },
+  },
+  'docs/reference/kafka-acls.md': {
+    blocks: { superUsers: { warns: 'Some ports ask for a login, but these do not' } },
   },
   'docs/reference/identity-providers.md': {
     // The provider does not answer, which the page allows for.

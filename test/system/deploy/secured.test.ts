@@ -116,7 +116,7 @@ describe.skipIf(!hasMachines || !hasTools)('the output of polymq secure', { time
     async () => {
       const machines = new TwoMachines();
       const [steps = '', storeToken = ''] = commandsOf(
-        'docs/kubernetes.md',
+        'docs/reference/helm-chart.md',
         '### Use the files of `polymq secure`',
       );
       const [secure, storeFiles = '', install = ''] = steps.split('\n');
