@@ -12,8 +12,13 @@ const PAGES = join(PROJECT, 'docs/migrate');
 /** The image's AWS CLI, so that this machine needs none. */
 const AWS_FUNCTION = `aws() { podman run --rm --network=host --env='AWS_*' --entrypoint=aws ${DEV_IMAGE} "$@"; }`;
 
+const hasService = (name: string): boolean =>
+  readFileSync(join(PAGES, name), 'utf8').includes('## Change the image');
+
 describe('the migration pages', () => {
-  it.each(readdirSync(PAGES))('%s: the service becomes healthy and the commands work', async (name) => {
+  const names = readdirSync(PAGES).filter(hasService);
+
+  it.each(names)('%s: the service becomes healthy and the commands work', async (name) => {
     const page = readFileSync(join(PAGES, name), 'utf8');
     const {
       image,

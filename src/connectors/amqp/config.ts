@@ -173,7 +173,7 @@ export const amqpConfigSchema = v.object({
   rabbitmqVersion: presetSetting(
     RABBITMQ_VERSIONS,
     (version) => RULES[version].defaults,
-    '[The version of RabbitMQ](protocols/amqp.md#choose-a-version-of-rabbitmq) whose behaviour Polymq follows, such as the priorities and delays of quorum queues. ' +
+    '[The version of RabbitMQ](reference/amqp.md#choose-a-version-of-rabbitmq) whose behaviour Polymq follows, such as the priorities and delays of quorum queues. ' +
       'It also supplies the defaults of `CONNECTORS_AMQP_SERVER_VERSION`, `CONNECTORS_AMQP_MAX_MESSAGE_SIZE`, `CONNECTORS_AMQP_QUORUM_DELIVERY_LIMIT` and `CONNECTORS_AMQP_RABBITMQ4_STRICT`. ' +
       'If it is not set, programs for RabbitMQ 3 keep working, and Polymq warns once when a message or imported definitions rely on a later version.',
   ),

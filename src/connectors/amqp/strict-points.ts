@@ -127,7 +127,7 @@ export const AMQP_POINTS = strictPoints('RabbitMQ: AMQP 0-9-1, AMQP 1.0 and STOM
     level: 'optional',
     isExtension: true,
     rule: 'If `CONNECTORS_AMQP_RABBITMQ_VERSION` is 4.2 or earlier, a quorum queue cannot have `x-delayed-retry-*`, which that version ignores. A policy that is set through the management API cannot have `delayed-retry-*`, which it refuses.',
-    otherwise: 'The queue has [delayed retries](protocols/amqp.md#delayed-retries).',
+    otherwise: 'The queue has [delayed retries](reference/amqp.md#delayed-retries).',
     source: RELEASE_4_3,
   },
 });

@@ -10,7 +10,7 @@ import { forReference, vary } from './variations.js';
 export const suite: Suite<Step> = {
   referenceName: 'RabbitMQ',
   missing: rabbitMq4Installed ? undefined : 'RabbitMQ 4.2 is missing. `npm run test:setup` installs it.',
-  page: 'docs/protocols/amqp.md',
+  page: 'docs/reference/amqp.md',
   environment: {
     CONNECTORS_AMQP_RABBITMQ_VERSION: '4.2',
     STRICT_POINTS: 'rabbitmq-quorum-conditional-delete,rabbitmq-quorum-reject-publish-dlx',

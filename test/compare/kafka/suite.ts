@@ -52,11 +52,11 @@ export const suite: Suite<Step> = {
   referenceName: 'Kafka',
   missing:
     javaWithKafka() === undefined ? "Java or Kafka's jars are missing. Run `npm run test:setup`." : undefined,
-  page: 'docs/protocols/kafka.md',
+  page: 'docs/reference/kafka.md',
   environment: { CONNECTORS_KAFKA_GROUP_CONSUMER_SESSION_TIMEOUT_MS: String(MEMBER_TIMEOUT_MS) },
   differences: [
     ...SCRIPT_DIFFERENCES,
-    ...SHARE_DIFFERENCES.map((one) => ({ ...one, page: 'docs/protocols/kafka-share-groups.md' })),
+    ...SHARE_DIFFERENCES.map((one) => ({ page: 'docs/reference/kafka-share-groups.md', ...one })),
   ],
   clusterDifferences: [],
   variations: ALL_VARIATIONS.filter((one) => !one.endsWith('-groups')),

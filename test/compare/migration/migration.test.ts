@@ -29,6 +29,8 @@ it.skipIf(suite.missing)(
 );
 
 it("has each intended difference on the migration's page", () => {
-  const page = readFileSync(join(ROOT, suite.page), 'utf8').replaceAll(/\s+/g, ' ');
-  expect(MIGRATION_DIFFERENCES.filter(({ documented }) => !page.includes(documented))).toEqual([]);
+  const read = (page = suite.page) => readFileSync(join(ROOT, page), 'utf8').replaceAll(/\s+/g, ' ');
+  expect(MIGRATION_DIFFERENCES.filter(({ documented, page }) => !read(page).includes(documented))).toEqual(
+    [],
+  );
 });

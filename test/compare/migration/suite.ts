@@ -14,7 +14,7 @@ let rabbit: Server | undefined;
 export const suite: Suite<Step> = {
   referenceName: 'The unmigrated copy',
   missing: amqp.missing,
-  page: 'docs/migrate/rabbitmq.md',
+  page: 'docs/reference/rabbitmq-migration.md',
   environment: amqp.environment,
   differences: DIFFERENCES,
   clusterDifferences: [],

@@ -202,6 +202,7 @@ const WILL_RULE = {
   reason:
     'A will is due when its delay has passed or its session ends, also at a take-over [MQTT-3.1.2-8, MQTT-3.1.4-3].',
   documented: 'Drops the will',
+  page: 'test/compare/README.md',
 };
 
 export const DIFFERENCES: readonly Difference<Step>[] = [
@@ -217,6 +218,7 @@ export const DIFFERENCES: readonly Difference<Step>[] = [
     reason:
       'A will is published after its connection has closed [MQTT-3.1.2-8], so only a session that lasts gets it, as a new message.',
     documented: 'First tries the closing connection',
+    page: 'test/compare/README.md',
     rewrite: withoutOwnWills,
   },
   {
@@ -229,6 +231,7 @@ export const DIFFERENCES: readonly Difference<Step>[] = [
     name: 'Mosquitto gives up an expired QoS 2 exchange',
     reason: 'A message must not expire once its PUBLISH has been sent [MQTT-4.3.3-7].',
     documented: 'Abandons the exchange',
+    page: 'test/compare/README.md',
     explains: (outcome) => {
       const { steps, reference, polymq } = outcome;
       const { do: kind, client } = steps.at(-1)!;
@@ -244,6 +247,7 @@ export const DIFFERENCES: readonly Difference<Step>[] = [
     reason:
       'It gives the free place in the Receive Maximum to an expired message, drops that, and does not send the next.',
     documented: 'Waits for the next acknowledgement or publish',
+    page: 'test/compare/README.md',
     explains: (outcome) => {
       const { client } = outcome.steps.at(-1)!;
       return expiredMessages(outcome.steps).length > 0 && lagsBehind(outcome, [client]);
@@ -253,6 +257,7 @@ export const DIFFERENCES: readonly Difference<Step>[] = [
     name: 'Mosquitto loses a place of the Receive Maximum',
     reason: 'A PUBREC with an error code frees its place (section 4.9).',
     documented: 'Keeps the place occupied',
+    page: 'test/compare/README.md',
     explains: (outcome) =>
       lagsBehind(
         outcome,
@@ -263,12 +268,14 @@ export const DIFFERENCES: readonly Difference<Step>[] = [
     name: 'Mosquitto exceeds a Receive Maximum',
     reason: 'The limit of the new connection holds for messages that are sent again too [MQTT-3.3.4-9].',
     documented: 'Sends all unacknowledged messages again',
+    page: 'test/compare/README.md',
     explains: exceedsLimit,
   },
   {
     name: 'Mosquitto keeps the options of a replaced subscription',
     reason: 'A SUBSCRIBE with the same filter replaces the subscription with its options [MQTT-3.8.4-3].',
     documented: 'Keeps the earlier No Local and Retain As Published',
+    page: 'test/compare/README.md',
     explains: keepsOptions,
   },
 ];

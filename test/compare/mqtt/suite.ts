@@ -10,7 +10,7 @@ import { vary } from './variations.js';
 export const suite: Suite<Step> = {
   referenceName: 'Mosquitto',
   missing: mosquittoServer() === undefined ? 'Mosquitto is missing. Run `npm run test:setup`.' : undefined,
-  page: 'docs/protocols/mqtt.md',
+  page: 'docs/reference/mqtt.md',
   environment: {
     CONNECTORS_MQTT_ENABLE: 'true',
     CONNECTORS_MQTT_CAPABILITIES_MAX_INFLIGHT: String(IN_FLIGHT_MAX),

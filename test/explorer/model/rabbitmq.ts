@@ -1,4 +1,4 @@
-/* Where the versions of RabbitMQ differ for a message, as "Choose a version of RabbitMQ" in docs/protocols/amqp.md says. */
+/* Where the versions of RabbitMQ differ for a message, as "Choose a version of RabbitMQ" in docs/reference/amqp.md says. */
 import type { ClientName, Outcome, Resource } from '../script.js';
 import { assume, precedes, through, unordered, type Copy } from './copy.js';
 import { kindName, type Model } from './model.js';

@@ -1,7 +1,7 @@
 import type { AmqpConfig } from '../../../src/connectors/amqp/config.js';
 
 /*
- * Where Polymq answers a probe differently from RabbitMQ 4.2, and why. docs/protocols/amqp.md has the same list for users.
+ * Where Polymq answers a probe differently from RabbitMQ 4.2, and why. docs/reference/amqp.md has the same list for users.
  * The differences that only generated scripts reach are in test/compare/amqp/differences.
  */
 

@@ -1,4 +1,4 @@
-/** The intended differences from RabbitMQ 4.2, by probe: its line, and ours. docs/protocols/amqp10.md lists them too. */
+/** The intended differences from RabbitMQ 4.2, by probe: its line, and ours. docs/reference/amqp10.md lists them too. */
 export const DIFFERENCES: Readonly<Record<string, readonly (readonly [theirs: string, ours: string])[]>> = {
   // A dead letter's count has its rejections, but not its other failed deliveries.
   'outcomes on a quorum queue': [

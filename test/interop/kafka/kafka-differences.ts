@@ -144,7 +144,7 @@ export const SCRIPT_DIFFERENCES: readonly ScriptDifference<Step>[] = [
     name: 'time of a duplicate',
     reason:
       "For a duplicate, Kafka reports the batch's own timestamp as the time of appending, also with CreateTime.",
-    documented: 'A repeated batch gets the append time of a new one',
+    documented: 'A repeated batch | It gets the append time of a new one',
     rewrite: adopting((kafka, polymq, step) => {
       const [theirs, ours] = [kafka, polymq].map((line) => line.replace(/appended at [^,]+/, ''));
       return theirs === ours && (step.do === 'resend' || kafka.includes('appended at time'));
@@ -163,7 +163,7 @@ export const SCRIPT_DIFFERENCES: readonly ScriptDifference<Step>[] = [
   {
     name: 'invalid setting of a missing topic',
     reason: 'Both refuse the change. Kafka checks the value first, and Polymq the topic.',
-    documented: 'An invalid setting for a missing topic gets `UNKNOWN_TOPIC_OR_PARTITION`',
+    documented: 'An invalid setting for a missing topic | `UNKNOWN_TOPIC_OR_PARTITION`',
     rewrite: adopting(
       (kafka, polymq) =>
         kafka === 'configure: INVALID_CONFIG' && polymq === 'configure: UNKNOWN_TOPIC_OR_PARTITION',
@@ -208,7 +208,7 @@ export const SCRIPT_DIFFERENCES: readonly ScriptDifference<Step>[] = [
     name: 'transactional batch after a refused one',
     reason:
       'Kafka waits for the lowest sequence that it has seen, so that a batch that is retried while its transaction is verified keeps its place. It does so even if that batch can never be stored. Polymq holds later requests back instead.',
-    documented: 'does not make the partition refuse its later ones',
+    documented: 'is refused for good | The partition still accepts its later batches',
     explains: (outcome) =>
       partsAt(
         outcome,
@@ -220,7 +220,7 @@ export const SCRIPT_DIFFERENCES: readonly ScriptDifference<Step>[] = [
     name: 'deleted offsets of an open transaction',
     reason:
       "Kafka drops them and commits the transaction's records alone. Polymq promises that both take effect together.",
-    documented: 'does not remove the offsets that an open transaction has sent',
+    documented: 'Offsets that an open transaction has sent stay',
     explains: (outcome) =>
       /^delete(Offsets|Group)$/.test(outcome.steps.at(-1)!.do) &&
       partsAt(outcome, /^offset of \w+: ok, -1/, /^offset of \w+: UNSTABLE_OFFSET_COMMIT/),
@@ -229,7 +229,7 @@ export const SCRIPT_DIFFERENCES: readonly ScriptDifference<Step>[] = [
     name: 'OffsetDelete between generations',
     reason:
       'Kafka goes by the subscriptions with which the generation began. Polymq protects the topics that are in use now.',
-    documented: "OffsetDelete goes by the topics of a classic group's present members",
+    documented: "OffsetDelete in a classic group | It goes by the present members' topics",
     explains: (outcome) => {
       const answer = /^between generations, delete offset of \w+: (ok|GROUP_SUBSCRIBED_TO_TOPIC)$/;
       return partsAt(outcome, answer, answer);
@@ -239,7 +239,7 @@ export const SCRIPT_DIFFERENCES: readonly ScriptDifference<Step>[] = [
     name: 'late commit for a partition that the member did not hold',
     reason:
       'The member has lost no partition since that epoch, so it is no zombie. Kafka accepts the same commit with the present epoch.',
-    documented: 'A member that has lost no partition since an epoch can still commit any offset with it',
+    documented: 'A member that has lost no partition since then can commit any offset',
     explains: (outcome) => {
       const step = outcome.steps.at(-1)!;
       const isLate = step.do === 'commit' && step.claim === 'previous' && !isClassic(step.member ?? '');
@@ -252,7 +252,7 @@ export const SCRIPT_DIFFERENCES: readonly ScriptDifference<Step>[] = [
   {
     name: 'SyncGroup of a removed member',
     reason: 'Kafka never answers it, so the client waits for its own time-out.',
-    documented: 'A member that is removed while its SyncGroup waits gets `UNKNOWN_MEMBER_ID`',
+    documented: 'A member is removed while its SyncGroup waits | `UNKNOWN_MEMBER_ID`',
     explains: ({ steps, reference, polymq }) =>
       steps.at(-1)!.do === 'leave' &&
       Object.entries(polymq).some(([observer, lines]) =>
@@ -263,7 +263,7 @@ export const SCRIPT_DIFFERENCES: readonly ScriptDifference<Step>[] = [
     name: 'fenced static member joins again',
     reason:
       'FENCED_MEMBER_EPOCH tells a member to join again. Kafka then refuses a static one, because that same member holds its instance id.',
-    documented: 'A static member that was fenced can join again',
+    documented: 'A fenced static member joins again, with that protocol | It is admitted',
     explains: (outcome) =>
       outcome.steps.at(-1)!.do === 'heartbeat' &&
       partsAt(outcome, /^join: UNRELEASED_INSTANCE_ID/, /^join: ok/),

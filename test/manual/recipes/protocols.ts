@@ -7,7 +7,11 @@ const REGISTER_ORDER = codeOf('docs/reference/schema-registry.md', 'curl localho
   .split('terminal:\n')[1]!;
 const RABBITMQADMIN = '"$CACHE"/rabbitmq/lib/rabbitmq/plugins/rabbitmq_management-*/priv/www/cli';
 
-const CERTIFICATE = codeOf('docs/protocols/service-bus.md', 'openssl req').join('');
+const CERTIFICATE = codeOf('docs/reference/service-bus.md', 'openssl req').join('');
+
+const WITH_ARCHIVER = devWith(
+  'connectors: { mqtt: { sessions: [{ name: archiver, subscriptions: [{ filter: "sensors/#", qos: 1 }] }] } }',
+);
 
 export const PROTOCOLS: Recipes = {
   'docs/protocols/aws.md': { blocks: { 'awsl() {': { needs: ['aws'] } } },
@@ -16,8 +20,8 @@ export const PROTOCOLS: Recipes = {
     blocks: { 'one coffee': { prints: '<Body>one coffee' }, 'sms-messages': { prints: 'Your code is 1234' } },
   },
   'docs/protocols/eventbridge.md': { ...WITH_AWSL, blocks: { 'put-events': { prints: 'total\\":150' } } },
-  'docs/protocols/scheduler.md': {
-    ...WITH_AWSL,
+  'docs/protocols/scheduler.md': WITH_AWSL,
+  'docs/reference/scheduler.md': {
     blocks: {
       'mq.clock.advance': withKit(
         `const { Scheduler } = await import('@aws-sdk/client-scheduler');
@@ -66,7 +70,7 @@ export const PROTOCOLS: Recipes = {
   'docs/protocols/pubsub.md': {
     blocks: { 'gcloud pubsub': { needs: ['gcloud'], after: 'polymq resources get pubsub-topic orders' } },
   },
-  'docs/protocols/service-bus.md': {
+  'docs/reference/service-bus.md': {
     setUp: 'polymq dev\nexport ADMIN_KEY=admin-key SHOP_KEY=shop-key',
     blocks: {
       processMessage: {
@@ -109,8 +113,24 @@ export const PROTOCOLS: Recipes = {
       },
     },
   },
-  'docs/protocols/amqp.md': {
+  'docs/protocols/kafka-share-groups.md': {
+    needs: ['java', '"$CACHE/sdks/kafka"'],
     blocks: {
+      'kafka-console-share-consumer.sh': {
+        // Kafka's scripts only start these classes.
+        before: `kafka-configs.sh() { java -cp "$CACHE/sdks/kafka/*" kafka.admin.ConfigCommand "$@"; }
+          kafka-console-share-consumer.sh() { java -cp "$CACHE/sdks/kafka/*" org.apache.kafka.tools.consumer.ConsoleShareConsumer "$@"; }`,
+        prints: 'resize 42',
+      },
+    },
+  },
+  'docs/reference/amqp.md': {
+    blocks: {
+      '## Delayed messages': {
+        before: `polymq resources create amqp-queue reminders
+          polymq send amqp.default.reminders '{"order":7}' --delay 3600`,
+        prints: '1 message deleted',
+      },
       rabbitmqadmin: {
         needs: [RABBITMQADMIN],
         before: `install ${RABBITMQADMIN}/rabbitmqadmin /run/bin
@@ -148,12 +168,10 @@ export const PROTOCOLS: Recipes = {
     },
   },
   'docs/reference/shovels.md': { blocks: { 'parameters/shovel': { prints: '"name":"orders"' } } },
-  'docs/protocols/mqtt.md': {
-    setUp: devWith(
-      'connectors: { mqtt: { sessions: [{ name: archiver, subscriptions: [{ filter: "sensors/#", qos: 1 }] }] } }',
-    ),
+  'docs/protocols/mqtt.md': { setUp: WITH_ARCHIVER, blocks: { 'polymq peek': { prints: '21.5' } } },
+  'docs/reference/mqtt.md': {
+    setUp: WITH_ARCHIVER,
     blocks: {
-      'polymq peek': { prints: '21.5' },
       'connection central': {
         needs: ['mosquitto_pub', '"$CACHE/mosquitto/sbin/mosquitto"'],
         within: 'listener 1884\nallow_anonymous true\nuser root\nBLOCK',

@@ -123,6 +123,18 @@ export const START: Recipes = {
       '## Move a running cluster': { count: 2, testedBy: 'test/system/clients/kafka/mirror-maker.test.ts' },
     },
   },
+  'docs/migrate/kubemq.md': {
+    setUp: '',
+    blocks: {
+      'polymq import': {
+        before: `echo 'connectors: { grpc: { enable: true, port: "50001", subbuffsize: 100 } }' > config.yaml
+          echo '{ kind: KubemqCluster, spec: { replicas: 3 } }' > kubemq-cluster.yaml`,
+        after: 'grep 50001 polymq.yaml\ncat values.yaml\nrm polymq.yaml',
+        prints: 'replicas: 3',
+      },
+      'polymq serve': { after: 'curl -fsS localhost:9090/openapi.json > /dev/null' },
+    },
+  },
   'docs/migrate/rabbitmq-back.md': {
     blocks: {
       '# Go back to RabbitMQ': { count: 4, testedBy: 'test/system/clients/amqp/going-back.test.ts' },
@@ -132,13 +144,6 @@ export const START: Recipes = {
     setUp: '',
     blocks: {
       ...migration(2),
-      '## Delayed messages': {
-        before: `polymq dev
-polymq resources create amqp-queue reminders
-polymq send amqp.default.reminders '{"order":7}' --delay 3600`,
-        after: 'stop_server',
-        prints: '1 message deleted',
-      },
       'prints the plan': { needs: RABBITMQ, before: `start_rabbitmq\n${SECURED}\n${SAMPLE_ESTATE}` },
       'Will move from': { needs: RABBITMQ },
       '--apply --follow': {

@@ -1,5 +1,5 @@
 // kafkajs leaves out of a retry every broker that has answered, so it drops the records of a partition that has moved to such a broker.
-// These tests hold the warning in docs/protocols/kafka.md, and its work-around, against the installed kafkajs.
+// These tests hold the warning in docs/reference/kafka.md, and its work-around, against the installed kafkajs.
 import { connect, type Socket } from 'node:net';
 import { Kafka, logLevel, Partitioners, type Message, type Transaction } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';

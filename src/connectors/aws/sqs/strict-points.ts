@@ -47,7 +47,7 @@ export const SQS_POINTS = strictPoints('SQS', {
   },
   'sqs-sender-policy': {
     level: 'optional',
-    rule: "A queue's `Policy` must [allow the topic or rule](protocols/aws.md#queue-policies) that sends to it. If not, the message goes to the sender's dead-letter queue, or is dropped.",
+    rule: "A queue's `Policy` must [allow the topic or rule](reference/aws.md#queue-policies) that sends to it. If not, the message goes to the sender's dead-letter queue, or is dropped.",
     otherwise: 'It is delivered.',
     source:
       '[Subscribing a queue](https://docs.aws.amazon.com/sns/latest/dg/subscribe-sqs-queue-to-sns-topic.html)',

@@ -120,6 +120,7 @@ export const SHARE_DIFFERENCES: readonly Difference<Step>[] = [
     name: 'lag behind a partly deleted aborted batch',
     reason: "Kafka subtracts the batch's deleted records too, so its lag can be negative.",
     documented: 'Its lag is too low if it has skipped an aborted batch that was partly deleted',
+    page: 'test/compare/README.md',
     rewrite: adoptingOffsets((kafka, polymq) => {
       const skipped = [...kafka.facts.matchAll(/skipped (\d+) deleted/g)];
       const surplus = skipped.reduce((sum, [, count]) => sum + Number(count), 0);
@@ -185,12 +186,14 @@ export const SHARE_DIFFERENCES: readonly Difference<Step>[] = [
     name: 'start inside an aborted batch',
     reason: 'Kafka fails internally, after it has locked the records.',
     documented: 'A group can start inside an aborted batch',
+    page: 'test/compare/README.md',
     explains: (outcome) => failsFetch(outcome, 'UNKNOWN_SERVER_ERROR', 'starts among aborted records'),
   },
   {
     name: 'full window that compaction has emptied',
     reason: 'Kafka fails internally if the next record lies beyond a full window.',
     documented: 'or go on after compaction has emptied a full window',
+    page: 'test/compare/README.md',
     explains: (outcome) => failsFetch(outcome, 'UNKNOWN_SERVER_ERROR', 'compacted, with a small window'),
   },
   {
@@ -198,6 +201,7 @@ export const SHARE_DIFFERENCES: readonly Difference<Step>[] = [
     reason:
       'Kafka works out the room before it meets the gap, and so locks further batches beyond the limit.',
     documented: 'Behind a gap that compaction has left, Kafka can exceed `share.partition.max.record.locks`',
+    page: 'test/compare/README.md',
     explains: (outcome) =>
       partsAtRecord(
         outcome,
@@ -211,18 +215,21 @@ export const SHARE_DIFFERENCES: readonly Difference<Step>[] = [
     reason:
       "While a member holds earlier records, Kafka's start stays before the gap, which then counts against the limit.",
     documented: 'Kafka can also count such a gap before the first unfinished record against that limit',
+    page: 'test/compare/README.md',
     explains: (outcome) => lacksRoom(outcome, 'a gap'),
   },
   {
     name: 'window behind a partly deleted batch',
     reason: "Kafka's start stays at the deleted records that it has acquired, so its window fills up.",
     documented: 'Those records can also keep its window from moving',
+    page: 'test/compare/README.md',
     explains: (outcome) => lacksRoom(outcome, 'a partly deleted batch'),
   },
   {
     name: 'window behind a held deleted record',
     reason: "Until that lock ends, Kafka's start stays at the log's, so its window fills up.",
     documented: "A lock on a deleted record keeps Kafka's window from moving",
+    page: 'test/compare/README.md',
     explains: (outcome) => lacksRoom(outcome, 'a held deleted record'),
   },
   {
@@ -248,6 +255,7 @@ export const SHARE_DIFFERENCES: readonly Difference<Step>[] = [
     name: 'dead letters behind a deleted record',
     reason: 'Kafka copies none of a range of records if it cannot read the first.',
     documented: 'Kafka copies none of the records that are archived together if the first was deleted',
+    page: 'test/compare/README.md',
     rewrite: ({ reference, polymq: { 'dead letters': own = [] } }) => {
       const lines = reference['dead letters'] ?? [];
       const copies = lines.map((line) => copyOfTombstone(line, lines, own));
@@ -261,6 +269,7 @@ export const SHARE_DIFFERENCES: readonly Difference<Step>[] = [
     reason:
       "Kafka acquires some of the batch's deleted records, and then keeps reading at the others, which lie before the log's start.",
     documented: 'With `record_limit`, it can stop delivering at such a batch',
+    page: 'test/compare/README.md',
     explains: (outcome) => stalls(outcome, LOW_LIMIT),
   },
   {
@@ -268,6 +277,7 @@ export const SHARE_DIFFERENCES: readonly Difference<Step>[] = [
     reason:
       'After reloading its state, Kafka takes compacted offsets for undelivered ones, and keeps reading the segment that had them.',
     documented: 'Kafka can stop delivering a compacted topic after all members have disconnected',
+    page: 'test/compare/README.md',
     explains: (outcome) => stalls(outcome, 'reloaded with compacted offsets'),
   },
 ];

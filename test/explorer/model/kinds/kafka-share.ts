@@ -1,4 +1,4 @@
-/* Share groups, as docs/protocols/kafka-share-groups.md describes them. Each reads one topic, and its copies are its unfinished records. */
+/* Share groups, as docs/reference/kafka-share-groups.md describes them. Each reads one topic, and its copies are its unfinished records. */
 import { MINUTE_MS, type Resource } from '../../script.js';
 import { assume, convert, viewAs, type Copy, type Death } from '../copy.js';
 import { TIMES } from './kafka-times.js';

@@ -58,6 +58,6 @@ export const SCHEDULER_POINTS = strictPoints('EventBridge Scheduler', {
     rule: "A jump of the clock fires each schedule and scheduled rule at its own time, so a queue's retention deletes old messages during a long jump.",
     otherwise:
       'In a jump of more than four days, the older times fire one day before its end, and their messages survive.',
-    source: '[Test with the clock](protocols/scheduler.md#test-with-the-clock)',
+    source: '[Test with the clock](reference/scheduler.md#test-with-the-clock)',
   },
 });
