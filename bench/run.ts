@@ -27,6 +27,7 @@ import { recordVersion } from './harness/versions.js';
 import { MAIN_MEASURES, WIRE_MEASURES } from './harness/wire-measures.js';
 import { measureWire } from './harness/wires.js';
 import { KAFKA_MEASURES } from './kafka/measures.js';
+import { PRODUCTION_MEASURES } from './production/measures.js';
 import { LIBRARY_MEASURES } from './real/libraries.js';
 import { measureReal, REAL_MEASURES } from './real/measures.js';
 import { buildVersion } from './server/polymq.js';
@@ -57,6 +58,7 @@ const MAIN = [
   ...steps(LIBRARY_MEASURES, measureWire),
   ...steps(REAL_MEASURES, measureReal),
   ...steps(KAFKA_MEASURES, measureReal),
+  ...steps(PRODUCTION_MEASURES, measureReal),
 ];
 const OTHERS = [
   ...steps(CORE_MEASURES, measureCore),

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { SecureContext } from 'node:tls';
 import {
   ackFrame,
   BODY,
@@ -43,6 +44,7 @@ export interface AmqpOptions extends AmqpHandlers {
   readonly port: number;
   /** Default: the loopback. */
   readonly host?: string;
+  readonly tls?: SecureContext;
   readonly vhost?: string;
   readonly user?: string;
   readonly password?: string;
@@ -81,7 +83,7 @@ export class AmqpConnection {
 
   /** Connects, logs in with PLAIN and opens channel 1. */
   static async open(options: AmqpOptions): Promise<AmqpConnection> {
-    const connection = new AmqpConnection(await openSocket(options.port, options.host), options);
+    const connection = new AmqpConnection(await openSocket(options.port, options.host, options.tls), options);
     const user = options.user ?? 'guest';
     const start = connection.#expect(10, 10);
     connection.#out.write(Buffer.from([65, 77, 81, 80, 0, 0, 9, 1]));
@@ -194,6 +196,14 @@ export class AmqpConnection {
 
   close(): void {
     this.#socket.destroy();
+  }
+
+  /** Closes with the protocol's handshake, after which the server has taken everything that was sent. */
+  async closeGracefully(): Promise<void> {
+    const normal = Buffer.from([0, 200]);
+    await this.#call(0, [10, 50, 10, 51], [normal, shortText(''), Buffer.alloc(4)]).finally(() =>
+      this.close(),
+    );
   }
 
   #call(

@@ -1,13 +1,17 @@
 import { connect, type Socket } from 'node:net';
+import { connect as connectTls, type SecureContext } from 'node:tls';
 
 const LOOPBACK = '127.0.0.1';
 
-/** Opens a TCP connection with Nagle's algorithm off. */
-export function openSocket(port: number, host = LOOPBACK): Promise<Socket> {
+/** Opens a TCP connection with Nagle's algorithm off. With `tls`, it resolves when the server's certificate is verified. */
+export function openSocket(port: number, host = LOOPBACK, tls?: SecureContext): Promise<Socket> {
   return new Promise((resolve, reject) => {
-    const socket = connect({ port, host, noDelay: true });
+    const socket: Socket =
+      tls === undefined
+        ? connect({ port, host, noDelay: true })
+        : connectTls({ port, host, secureContext: tls }).setNoDelay();
     socket.once('error', reject);
-    socket.once('connect', () => {
+    socket.once(tls === undefined ? 'connect' : 'secureConnect', () => {
       socket.off('error', reject);
       resolve(socket);
     });

@@ -20,6 +20,8 @@ export interface ServerComparison {
   /** No server's warm-up is shorter. All servers share one client process, which compiles its code meanwhile. */
   readonly clientWarmUpSeconds: number;
   takeTurn(server: Server, contender: Contender): Promise<Run>;
+  /** A second comparison of the same processes, for turns that would disturb those of the first. */
+  readonly afterwards?: Pick<ServerComparison, 'columns' | 'takeTurn'>;
 }
 
 /** Whether `--peers` selects a contender. The bare servers always take part. */
@@ -47,7 +49,8 @@ export async function compareServers(
   comparison: ServerComparison,
   options: BenchOptions,
 ): Promise<Measurement> {
-  const { id, columns, contenders, clientWarmUpSeconds } = comparison;
+  const { id, columns, contenders, clientWarmUpSeconds, afterwards } = comparison;
+  let current: Pick<ServerComparison, 'takeTurn'> = comparison;
   const servers: Server[] = [];
   const sideOf = async (contender: Contender): Promise<Side> => {
     const absent = contender.absent();
@@ -59,7 +62,7 @@ export async function compareServers(
       name: contender.name,
       pid: contender.isCluster === true ? undefined : server.pid,
       warmUpSeconds: Math.max(seconds, clientWarmUpSeconds),
-      takeTurn: () => comparison.takeTurn(server, contender),
+      takeTurn: () => current.takeTurn(server, contender),
     };
   };
   try {
@@ -73,7 +76,12 @@ export async function compareServers(
       };
       sides.push(await started.catch(() => failed));
     }
-    return await compare({ id, columns, sides }, options);
+    const first = await compare({ id, columns, sides }, options);
+    if (afterwards === undefined) return first;
+    current = afterwards;
+    const warmSides = sides.map((side) => ({ ...side, warmUpSeconds: 0 }));
+    const second = await compare({ id, columns: afterwards.columns, sides: warmSides }, options);
+    return { rows: [...first.rows, ...second.rows], details: [first.details, second.details] };
   } finally {
     await Promise.all(servers.map((server) => server.stop()));
   }

@@ -3,6 +3,7 @@ import { sum } from './stats.js';
 
 // The kernel reports times in this many ticks a second on every Linux in use.
 const TICKS_PER_SECOND = 100;
+const MEMORY_SAMPLE_MS = 200;
 
 /** Seconds of processor time the process and its descendants have used; 0 for one that is gone. */
 export function processSeconds(pid: number): number {
@@ -11,11 +12,14 @@ export function processSeconds(pid: number): number {
 
 /** Like `processSeconds`, but exact enough for an idle process. It leaves out descendants, and threads that have ended. */
 export function threadSeconds(pid: number): number {
+  return sum([...cpuByThread(pid).values()]);
+}
+
+/** The seconds of processor time that each thread of a process has used, by thread id. The main thread has the id of the process. */
+export function cpuByThread(pid: number): Map<number, number> {
   const tasks = `/proc/${String(pid)}/task`;
-  const nanoseconds = readdirSync(tasks).map((id) =>
-    Number(readProc(`${tasks}/${id}/schedstat`).split(' ')[0]),
-  );
-  return sum(nanoseconds) / 1e9;
+  const secondsOf = (id: string): number => Number(readProc(`${tasks}/${id}/schedstat`).split(' ')[0]) / 1e9;
+  return new Map(readdirSync(tasks).map((id) => [Number(id), secondsOf(id)]));
 }
 
 /** Resident memory (RSS) of the process and its descendants, in MiB. */
@@ -24,6 +28,18 @@ export function residentMiB(pid: number): number {
     const found = /VmRSS:\s+(\d+) kB/.exec(readProc(`/proc/${String(one)}/status`));
     return total + Number(found?.[1] ?? 0) / 1024;
   }, 0);
+}
+
+/** Samples the resident memory of the processes during `work`, and once at its end. */
+export async function withPeakMemory<T>(
+  pids: readonly number[],
+  work: () => Promise<T>,
+): Promise<{ result: T; peakMiB: number }> {
+  let peakMiB = 0;
+  const sample = (): number => (peakMiB = Math.max(peakMiB, sum(pids.map(residentMiB))));
+  const sampler = setInterval(sample, MEMORY_SAMPLE_MS);
+  const result = await work().finally(() => clearInterval(sampler));
+  return { result, peakMiB: sample() };
 }
 
 /** Seconds of processor time the machine has spent on anything. */

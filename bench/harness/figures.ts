@@ -3,6 +3,8 @@ import { median, sum } from './stats.js';
 
 /** A client that uses this much of its core limits the rate. */
 const SATURATED_CORES = 0.9;
+/** A note leaves out the threads that use less. */
+const BUSY_THREAD_CORES = 0.01;
 
 /** What a row can report about a phase. Less is better for all but the rate. */
 export const FIGURES = {
@@ -11,6 +13,11 @@ export const FIGURES = {
     title: 'server CPU time',
     unit: 'µs',
     of: (phase: Phase) => (phase.serverCores / phase.perSecond) * 1e6,
+  },
+  mainCpu: {
+    title: 'CPU time of the main thread',
+    unit: 'µs',
+    of: (phase: Phase) => ((phase.threadCores?.main ?? Number.NaN) / phase.perSecond) * 1e6,
   },
   p50: { title: 'p50 latency', unit: 'ms', of: (phase: Phase) => phase.latencyMs?.p50 ?? Number.NaN },
   p99: { title: 'p99 latency', unit: 'ms', of: (phase: Phase) => phase.latencyMs?.p99 ?? Number.NaN },
@@ -37,8 +44,17 @@ export function describeRuns(runs: readonly Run[], phase: number): string {
   return [
     ...describeCounts(runs),
     `cores: server ${server.toFixed(2)} client ${client.toFixed(2)} other ${other.toFixed(2)}`,
+    ...describeThreads(phases),
     ...(client >= SATURATED_CORES ? ['the client was the bottleneck'] : []),
   ].join(', ');
+}
+
+function describeThreads(phases: readonly Phase[]): string[] {
+  const all = phases.flatMap(({ threadCores }) => threadCores ?? []);
+  const others = (all[0]?.others ?? []).map((_, at) => median(all.map((one) => one.others[at] ?? 0)));
+  const busy = others.filter((cores) => cores >= BUSY_THREAD_CORES).map((cores) => cores.toFixed(2));
+  if (busy.length === 0) return [];
+  return [`threads: main ${median(all.map(({ main }) => main)).toFixed(2)} others ${busy.join(' ')}`];
 }
 
 function describeCounts(runs: readonly Run[]): string[] {

@@ -22,6 +22,15 @@ function rowsOf(
 /** The rows that open the performance page, in their order. Where the client limits both rates, the server's CPU time comes first. */
 export const HEADLINE_ROWS: readonly HeadlineRow[] = [
   ...rowsOf(
+    'production-amqp',
+    'rabbitmq',
+    ['AMQP with TLS, 1,000 clients, rate', 'AMQP with TLS, logins and 1,000 clients'],
+    ['AMQP with TLS, 1,000 clients, server CPU time'],
+    ['AMQP with TLS, 1,000 clients, p99 latency at 500 msg/s'],
+    ['AMQP with TLS, 1,000 clients, peak memory'],
+    ['AMQP with TLS, 1,000 clients, time to let all clients in'],
+  ),
+  ...rowsOf(
     'real-perftest',
     'rabbitmq',
     ['PerfTest durable, rate', 'AMQP with confirms (PerfTest)'],

@@ -28,6 +28,8 @@ export interface Phase {
   readonly latencyMs?: { readonly p50: number; readonly p99: number };
   readonly peakMiB?: number;
   readonly serverCores: number;
+  /** The parts of `serverCores`, with the busiest of the other threads first. */
+  readonly threadCores?: { readonly main: number; readonly others: readonly number[] };
   readonly generatorCores: number;
   /** Load of everything else on the machine. */
   readonly otherCores: number;
@@ -80,7 +82,11 @@ export function phaseBetween(name: string, messages: number, before: Reading, af
 }
 
 /** Times `work`, which gives the number of messages it handled. */
-export async function phase(name: string, job: LoadJob, work: () => Promise<number>): Promise<Phase> {
+export async function phase(
+  name: string,
+  job: Pick<LoadJob, 'serverPids'>,
+  work: () => Promise<number>,
+): Promise<Phase> {
   const before = readUsage(job.serverPids, ownSeconds());
   const messages = await work();
   const seconds = performance.now() / 1000;

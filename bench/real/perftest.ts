@@ -3,7 +3,7 @@ import { BODY_BYTES } from '../client/body.js';
 import { javaTools, withClient, type ClientProcess } from '../harness/client-process.js';
 import type { Column } from '../harness/comparison.js';
 import { compareServers, contendersOf } from '../harness/contenders.js';
-import { processSeconds, residentMiB } from '../harness/cpu.js';
+import { processSeconds, withPeakMemory } from '../harness/cpu.js';
 import { FIGURES, type Figure } from '../harness/figures.js';
 import { mavenClassPath } from '../harness/install.js';
 import type { BenchOptions } from '../harness/options.js';
@@ -16,7 +16,6 @@ import { pidsOf, type Contender, type Server } from '../server/server.js';
 import { latencyPercentile, parseInterval, type Interval } from './perftest-output.js';
 
 const VERSION = '2.22.1';
-const MEMORY_SAMPLE_MS = 200;
 /** For each server. PerfTest's JVM compiles on the core that it runs on. */
 const WARM_UP_SECONDS = { quick: 3, full: 10 };
 const TIMED_SECONDS_MIN = 2;
@@ -118,18 +117,13 @@ export async function runPerfTest(
     ...flags,
   ];
   const intervals: Sampled[] = [];
-  let peakMiB = 0;
-  const sampler = setInterval(
-    () => (peakMiB = Math.max(peakMiB, sum(pids.map(residentMiB)))),
-    MEMORY_SAMPLE_MS,
-  );
-  await client
-    .ask(command.join('\t'), (line) => {
+  const { peakMiB } = await withPeakMemory(pids, () =>
+    client.ask(command.join('\t'), (line) => {
       const interval = parseInterval(line);
       if (interval !== undefined)
         intervals.push({ ...interval, ...readUsage(pids, processSeconds(client.pid)) });
-    })
-    .finally(() => clearInterval(sampler));
+    }),
+  );
   return { intervals, peakMiB };
 }
 

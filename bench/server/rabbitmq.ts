@@ -6,7 +6,8 @@ import { ensureInstalled, folderOf, runInstaller, type Package } from '../harnes
 import { REPOSITORY, workFolder } from '../harness/paths.js';
 import { freePort, listening, SERVER_CORE } from '../harness/process.js';
 import { recordVersion } from '../harness/versions.js';
-import { launch, type Contender, type Server } from './server.js';
+import { certificateFiles } from './certificate.js';
+import { launch, type Contender, type Server, type User } from './server.js';
 
 const VERSION = '4.2.5';
 const ERLANG_VERSION = '27.3.4';
@@ -57,7 +58,27 @@ export const rabbitmqStomp: Contender = { ...rabbitmq, start: () => start(STOMP)
 /** The same with shovels, and the management API that creates them. */
 export const rabbitmqShovel: Contender = { ...rabbitmq, start: () => start(SHOVELS) };
 
-/** Plugins that open one further port. */
+/** The same with a TLS port, and one user with rights only to the default exchange and the names that begin with `prefix`. */
+export function securedRabbitmq(user: User, prefix: string): Contender {
+  const config = (port: number): string => {
+    const { certificate, key } = certificateFiles();
+    const lines = [
+      `listeners.ssl.1 = 127.0.0.1:${port}`,
+      `ssl_options.certfile = ${certificate}`,
+      `ssl_options.keyfile = ${key}`,
+      'ssl_options.verify = verify_none',
+      `default_user = ${user.name}`,
+      `default_pass = ${user.password}`,
+      ...['configure', 'read', 'write'].map(
+        (right) => `default_permissions.${right} = ^(${prefix}|amq.default$)`,
+      ),
+    ];
+    return `${lines.join('\n')}\n`;
+  };
+  return { ...rabbitmq, isSlowToStart: false, start: () => start({ names: '', listener: 'amqps', config }) };
+}
+
+/** One further port, and the plugins that it needs. */
 interface Plugins {
   readonly names: string;
   readonly listener: string;

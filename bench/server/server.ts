@@ -5,6 +5,11 @@ import { Child, type SpawnOptions } from '../harness/process.js';
 /** Port by listener: `aws`, `gcp`, `amqp`, `native-grpc`. */
 export type Ports = Readonly<Record<string, number>>;
 
+export interface User {
+  readonly name: string;
+  readonly password: string;
+}
+
 /** A running server. */
 export interface Server {
   readonly pid: number;

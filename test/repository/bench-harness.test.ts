@@ -94,7 +94,7 @@ describe('the published results', () => {
     expect(merge([headline], run('later', rows[0]!))).toEqual([headline]);
     for (const flaw of [{ other: undefined }, { note: 'polymq: LOST 1 DUPLICATED 0' }, { id: 'other' }]) {
       const table = headlineTable([{ ...rows[0]!, ...flaw }, ...rows.slice(1)]);
-      expect(() => merge([], { ...headline, table })).toThrow('"PerfTest durable, rate" has no result');
+      expect(() => merge([], { ...headline, table })).toThrow(`"${rows[0]!.measure}" has no result`);
     }
   });
 

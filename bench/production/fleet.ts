@@ -1,0 +1,109 @@
+import { Ledger, type LedgerCounts } from '../client/ledger.js';
+import { percentile } from '../harness/stats.js';
+import { paced, waitUntil } from '../load/job.js';
+import {
+  FIXED_RATE,
+  PREFIX,
+  QUEUES,
+  type Connection,
+  type Endpoint,
+  type Protocol,
+  type Publisher,
+} from './shape.js';
+
+export const NAMES: readonly string[] = Array.from({ length: QUEUES }, (_, at) => `${PREFIX}${String(at)}`);
+
+/** The smallest listen backlog of all servers, Kafka's. More would measure the kernel's pause before it repeats a SYN. */
+const LOGINS_AT_ONCE = 50;
+const DRAIN_SECONDS_MAX = 30;
+
+/** The publishers and consumers of one server. */
+export class Fleet {
+  #ledger = new Ledger(true);
+  readonly #publishers: Publisher[] = [];
+  readonly #consumers: Connection[] = [];
+  #failure: Error | undefined;
+
+  /** Resolves when every client is logged in and ready. */
+  async connect(protocol: Protocol, endpoint: Endpoint): Promise<void> {
+    const receiver = { receive: (sequence: number) => this.#ledger.receive(sequence), fail: this.#fail };
+    const waiting = NAMES.values();
+    const connectNext = async (): Promise<void> => {
+      for (const name of waiting) {
+        this.#consumers.push(await protocol.consumer(endpoint, name, receiver));
+        this.#publishers.push(await protocol.publisher(endpoint, name));
+      }
+    };
+    await Promise.all(Array.from({ length: LOGINS_AT_ONCE }, connectNext));
+  }
+
+  /** Each publisher sends its next message when the last one is confirmed. Returns the number of messages, once all have arrived. */
+  async sendAtFullRate(seconds: number): Promise<number> {
+    const before = this.#ledger.sent;
+    const end = performance.now() + seconds * 1000;
+    const keepSending = async (publisher: Publisher): Promise<void> => {
+      do await this.#publish(publisher, this.#ledger.send());
+      while (performance.now() < end);
+    };
+    const sending = Promise.all(this.#publishers.map(keepSending)).catch(this.#fail);
+    await Promise.race([sending, new Promise((resolve) => setTimeout(resolve, seconds * 1000))]);
+    await this.#drain();
+    return this.#ledger.sent - before;
+  }
+
+  /** The publishers send in turn. A message's latency runs until its receipt, and includes any wait for the confirm of the one before. */
+  async sendAtFixedRate(seconds: number): Promise<{ messages: number; p50: number; p99: number }> {
+    const before = this.#ledger.latenciesMs.length;
+    const confirms = this.#publishers.map(() => Promise.resolve());
+    await paced(FIXED_RATE, seconds, () => {
+      const sequence = this.#ledger.send();
+      const at = sequence % confirms.length;
+      confirms[at] = confirms[at]!.then(() => this.#publish(this.#publishers[at]!, sequence)).catch(
+        this.#fail,
+      );
+    });
+    await this.#drain();
+    const latencies = this.#ledger.latenciesMs.slice(before);
+    return { messages: latencies.length, p50: percentile(latencies, 0.5), p99: percentile(latencies, 0.99) };
+  }
+
+  /** Throws if a message was lost, repeated or never sent. */
+  endTurn(): LedgerCounts {
+    const ledger = this.#ledger;
+    this.#ledger = new Ledger(true);
+    ledger.check();
+    return ledger.counts();
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#takeClients().map((client) => client.close()));
+  }
+
+  /** Frees the connections after a failure, which has been reported. */
+  abandon(): void {
+    for (const client of this.#takeClients()) client.close().catch(this.#fail);
+  }
+
+  readonly #fail = (error: unknown): void => {
+    this.#failure ??= error instanceof Error ? error : new Error(String(error));
+  };
+
+  #takeClients(): Connection[] {
+    return [...this.#publishers.splice(0), ...this.#consumers.splice(0)];
+  }
+
+  async #publish(publisher: Publisher, sequence: number): Promise<void> {
+    await publisher.publish(sequence);
+    this.#ledger.confirm(sequence);
+  }
+
+  async #drain(): Promise<void> {
+    const ledger = this.#ledger;
+    const isDone = (): boolean => ledger.complete && ledger.confirmed === ledger.sent;
+    await waitUntil(() => this.#failure !== undefined || isDone(), DRAIN_SECONDS_MAX);
+    if (this.#failure !== undefined) throw this.#failure;
+    if (isDone()) return;
+    const { sent, confirmed, lost } = ledger.counts();
+    throw new Error(`of ${sent} messages, ${confirmed} were confirmed, and ${lost} of those did not arrive`);
+  }
+}
