@@ -29,7 +29,18 @@ function restricted(...homeOf) {
 const perFunction = ['error', { max: 70, skipBlankLines: true, skipComments: true }];
 
 export default tseslint.config(
-  { ignores: ['dist/', 'data/', 'coverage/', '.cache/', 'bench/results/', '**/gen/**'] },
+  {
+    ignores: [
+      'dist/',
+      'data/',
+      'coverage/',
+      '.cache/',
+      'bench/results/',
+      '**/gen/**',
+      'site/{dist,pages}/',
+      'site/.vitepress/{.temp,cache}/',
+    ],
+  },
   { linterOptions: { reportUnusedDisableDirectives: 'error' } },
   ...tseslint.configs.strictTypeChecked,
   {

@@ -1,0 +1,38 @@
+// `npm run docs [-- --serve]`: builds the manual's site into site/dist. See site/README.md.
+import { execSync } from 'node:child_process';
+import { existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { preview } from 'vite';
+import { stage } from './site/stage.js';
+
+const ROOT = join(import.meta.dirname, '..');
+const SITE = join(ROOT, 'site');
+
+function isInstalled(): boolean {
+  const installed = join(SITE, 'node_modules/.package-lock.json');
+  const wanted = join(SITE, 'package-lock.json');
+  return existsSync(installed) && statSync(installed).mtimeMs >= statSync(wanted).mtimeMs;
+}
+
+const { values: options } = parseArgs({ options: { serve: { type: 'boolean', default: false } } });
+
+const broken = stage(ROOT, join(SITE, 'pages'));
+if (broken.length > 0) {
+  console.error(`These links lead to no file or no heading:\n${broken.join('\n')}`);
+  process.exit(1);
+}
+if (!isInstalled()) execSync('npm ci --no-audit --no-fund', { cwd: SITE, stdio: 'inherit' });
+execSync('npm run --silent build', { cwd: SITE, stdio: 'inherit' });
+
+if (options.serve) {
+  const server = await preview({
+    root: SITE,
+    configFile: false,
+    appType: 'mpa',
+    preview: { host: '127.0.0.1' },
+  });
+  server.printUrls();
+} else {
+  console.log('The site is in site/dist. To read it, run `npm run docs -- --serve`.');
+}
