@@ -13,7 +13,7 @@ const HEAD = `# KubeMQ's variables
 This is what each environment variable does after you [move from KubeMQ](kubemq.md). The names are from the server's list in
 [kubemq-io/k8s](https://github.com/kubemq-io/k8s) of August 2026, its older manual, the connectors' repositories and KubeMQ Community, which writes \`GRPC_…\` and \`REST_…\` without \`CONNECTORS_\`.
 
-- **Sets** marks an alias of a [setting](../settings.md). It is ignored with a warning if its value is outside the setting's bounds, or if you give the setting another value, unless the alias [closes or guards a port](../configuration.md#settings-with-several-names).
+- **Sets** marks an alias of a [setting](../settings.md). It is ignored with a warning if its value is outside the setting's bounds, or if you give the setting another value, unless the alias [closes or guards a port](../reference/configuration.md#settings-with-several-names).
 - **Ignored** gives a warning with the reason, unless the value asks for what Polymq does anyway.
 - **Stops the start** marks what would have guarded a port. \`CONFIG\` and \`API_…\` never stop \`polymq dev\` on loopback, because a shell may hold them for another program.
 `;

@@ -30,7 +30,7 @@ and such a check fails. Turn it on for new tests.
 | The command line | \`polymq dev --strict\`, \`polymq exec --strict -- COMMAND\` |
 | A container or a configuration file | \`STRICT_ENABLE=true\`, \`strict: { enable: true }\` |
 | Node.js | \`startTestBroker({ strict: true })\` |
-| [The kits for other languages](testing.md#kits-for-other-languages) | It is on by default |
+| [The kits for other languages](reference/test-reference.md#kits-for-other-languages) | It is on by default |
 
 ## Choose points
 

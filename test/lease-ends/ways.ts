@@ -1,4 +1,4 @@
-/* The ways in which a lease ends without an acknowledgement. Each says what docs/guarantees.md promises for it. */
+/* The ways in which a lease ends without an acknowledgement. Each says what docs/reference/delivery.md promises for it. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LeaseEndCause } from '../../src/core/lease-ends.js';
 import { amqp } from '../rig/clients/amqp.js';

@@ -144,7 +144,7 @@ export interface Trace {
   readonly waiting?: readonly {
     readonly resource: string;
     readonly messageId: string;
-    /** Such as `no-consumer`. docs/tracing.md lists them. */
+    /** Such as `no-consumer`. docs/reference/traces.md lists them. */
     readonly code: string;
     readonly sentence: string;
     readonly consumer?: string;

@@ -1,4 +1,4 @@
-// The option `encode`. docs/routes.md describes the format, so that receivers can decode it too.
+// The option `encode`. docs/reference/routes.md describes the format, so that receivers can decode it too.
 import { crc32 } from 'node:zlib';
 import * as v from 'valibot';
 import { readBodyObject } from '../../base/body-json.js';

@@ -1,4 +1,4 @@
-// The one definition of "arrived". docs/testing.md describes it for users.
+// The one definition of "arrived". docs/reference/test-reference.md describes it for users.
 import { isDeepStrictEqual } from 'node:util';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { MessageEventKind } from '../../core/ports/observer.js';

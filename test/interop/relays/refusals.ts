@@ -19,7 +19,7 @@ export interface Stage {
   revokeWriteRight(): void;
 }
 
-/** `left-to-client` and `unroutable` are the only losses that docs/guarantees.md allows. `safe` is `kept` or `forwarded`. */
+/** `left-to-client` and `unroutable` are the only losses that docs/reference/delivery.md allows. `safe` is `kept` or `forwarded`. */
 export type Expectation = 'kept' | 'forwarded' | 'safe' | 'left-to-client' | 'unroutable';
 
 export type Timing = 'right behind its copy' | 'after a round trip' | 'after the answer';

@@ -99,7 +99,7 @@ export const COMMANDS: Recipes = {
   },
   'docs/tracing.md': {
     setUp: devWith(`connectors: { aws: {
-      queues: [orders, eu-audit, billing-dead, { name: billing, deadLetter: { queue: billing-dead, maxReceiveCount: 1 } }],
+      queues: [eu-audit, billing-dead, { name: billing, deadLetter: { queue: billing-dead, maxReceiveCount: 1 } }],
       topics: [{ name: orders, subscriptions: [{ queue: eu-audit, attributes: { FilterPolicy: { region: [eu] } } }, billing] }] } }`),
     blocks: {
       'lease-expired': {
@@ -108,7 +108,7 @@ export const COMMANDS: Recipes = {
           post test/clock '{"advanceMs": 2000}' '{"advanceMs": 31000}'`,
       },
       '--problems': {
-        before: `polymq send sqs.orders '{"order":{"id":"A-101"}}' --tag correlation-id=req-77`,
+        before: `polymq send sqs.orders '{"order":{"id":"A-100"}}' --tag correlation-id=req-77`,
       },
       'connections list': {
         before: `sqs ReceiveMessage '{"QueueUrl": "eu-audit", "WaitTimeSeconds": 20}' &
@@ -116,7 +116,7 @@ export const COMMANDS: Recipes = {
         replace: { 'aws-17': '"$(polymq connections list --json | jq -r .id)"' },
       },
       'sqs.ordres': {
-        before: `post test/reset '{}'\nsqs SendMessage '{"QueueUrl": "ordres", "MessageBody": "A-101"}' || true`,
+        before: `post test/reset '{"keepResources": true}'\nsqs SendMessage '{"QueueUrl": "ordres", "MessageBody": "A-101"}' || true`,
       },
       '--sample-rate': { before: 'polymq serve --all' },
     },

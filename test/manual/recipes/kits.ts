@@ -43,6 +43,13 @@ export const KITS: Recipes = {
         await poll();
         poll();`,
       ),
+      'mq.faults.add': withKit(
+        '',
+        `const send = () => new SQS({ maxAttempts: 1 }).sendMessage({ QueueUrl, MessageBody: 'a' });
+        await assert.rejects(send());
+        await assert.rejects(send());
+        await send();`,
+      ),
       'test/wait': {
         before:
           'polymq dev --config "$FIXTURES/shop.yaml"\nexport POLYMQ_API=http://localhost:8080\nAWS_ENDPOINT_URL=http://localhost:4566 AWS_REGION=us-east-1 AWS_ACCESS_KEY_ID=a AWS_SECRET_ACCESS_KEY=b node "$FIXTURES/shop.mjs" sqs',

@@ -183,28 +183,6 @@ export const PROTOCOLS: Recipes = {
   },
   'docs/protocols/native.md': { blocks: { 'queue/send': { after: 'polymq peek reports', prints: ' hi\n' } } },
   'docs/protocols/cloudevents.md': { blocks: { 'ce/subscribe': { prints: '"sent":true' } } },
-  'docs/cross-protocol.md': {
-    ...WITH_AWSL,
-    blocks: { 'amqp-get': { needs: ['amqp-get'], prints: 'invoice 7' } },
-  },
-  'docs/routes.md': {
-    setUp: devWith('connectors: { kafka: { topics: [orders] }, aws: { queues: [eu] } }'),
-    blocks: {
-      'kafka.temperatures': {
-        within: 'BLOCK\nconnectors: { kafka: { topics: [orders, temperatures] }, aws: { topics: [orders] } }',
-      },
-      '{key-dots}': {
-        within: 'BLOCK\nconnectors: { amqp: { exchanges: [{ name: devices, type: topic }] } }',
-      },
-      crc32: {
-        // The checksum is that of the body with the single byte 0, which is AA== in Base64.
-        before: `polymq resources create sqs-queue encoded
-          polymq resources create route restore --set from=sqs.encoded --set to=kafka.orders`,
-        run: `polymq send sqs.encoded AA== --tag "polymq-encoded=$(cat "$FILE")"
-          eventually polymq search kafka.orders --attribute ce:type=order`,
-      },
-    },
-  },
   'docs/reference/schema-registry.md': {
     setUp: '',
     blocks: {

@@ -32,6 +32,7 @@ export const START: Recipes = {
       startTestBroker: { prints: 'pass 1' },
     },
   },
+  'docs/first-message.md': { setUp: IN_CLONE, blocks: { 'npm ci': { replace: NPM_CI } } },
   'docs/tutorial.md': {
     setUp: '',
     blocks: { 'node --test': { count: 2, replace: { 'shop.test.mjs': 'shop.test.mjs || true' } } },
@@ -52,12 +53,15 @@ export const START: Recipes = {
     setUp: `${IN_CLONE}\nmkdir -p /path/to\nnpm pack --silent --pack-destination /path/to`,
     blocks: {
       'npm start': { replace: NPM_CI },
-      'tar xzf': { before: 'npm run release -- --node local archive\ncd release', after: 'stop_server' },
+      'tar xzf': {
+        before: 'cd "$CLONE"\nnpm run release -- --node local archive\ncd release',
+        after: 'stop_server',
+      },
       '/path/to/polymq-': { before: NEW_PROJECT, after: 'npx --no polymq config' },
       'git+file': { testedBy: 'test/install/git.test.ts' },
-      startPolymq: { prints: 'SQS and SNS are at' },
     },
   },
+  'docs/reference/packages.md': { setUp: '', blocks: { startPolymq: { prints: 'SQS and SNS are at' } } },
   'docs/dev.md': {
     setUp: '',
     blocks: {
@@ -73,7 +77,7 @@ export const START: Recipes = {
     setUp: 'cp "$FIXTURES/shop.yaml" polymq.yaml\nexport SHOP_SECRET=secret',
     blocks: {
       SHOP_SECRET: { warns: 'Some ports ask for a login' },
-      // The page's first block has started a broker without TLS and logins.
+      // An earlier block has started a broker without TLS and logins.
       '--against-broker': { replace: { 'https://mq-1:8080 --token "$TOKEN"': 'http://127.0.0.1:8080' } },
     },
   },

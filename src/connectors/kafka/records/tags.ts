@@ -1,4 +1,4 @@
-// A record's key and headers as the text tags that other protocols have. docs/cross-protocol.md describes the mapping.
+// A record's key and headers as the text tags that other protocols have. docs/reference/translation.md describes the mapping.
 import { isUtf8 } from 'node:buffer';
 import { readBodyJson } from '../../../base/body-json.js';
 import type { RecordHeader } from '../wire/batch/record-cursor.js';
