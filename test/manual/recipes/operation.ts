@@ -169,6 +169,12 @@ export const OPERATION: Recipes = {
   'docs/access-rules.md': {
     setUp: SECURED,
     blocks: {
+      'users grant shop': {
+        needs: ['jq'],
+        after: `shop=$(polymq users rotate shop --json | jq -r .secret.token)
+          polymq resources create sqs-queue shop-orders --token "$shop"
+          if polymq resources create sqs-queue invoices --token "$shop"; then false; fi`,
+      },
       ClientID: {
         file: 'policy.yaml',
         before: 'unset POLYMQ_API POLYMQ_TOKEN POLYMQ_CA',
