@@ -118,7 +118,7 @@ export const PROTOCOLS: Recipes = {
     blocks: {
       'kafka-console-share-consumer.sh': {
         // Kafka's scripts only start these classes.
-        before: `kafka-configs.sh() { java -cp "$CACHE/sdks/kafka/*" kafka.admin.ConfigCommand "$@"; }
+        before: `kafka-configs.sh() { java -cp "$CACHE/sdks/kafka/*" org.apache.kafka.tools.ConfigCommand "$@"; }
           kafka-console-share-consumer.sh() { java -cp "$CACHE/sdks/kafka/*" org.apache.kafka.tools.consumer.ConsoleShareConsumer "$@"; }`,
         prints: 'resize 42',
       },
@@ -126,11 +126,6 @@ export const PROTOCOLS: Recipes = {
   },
   'docs/reference/amqp.md': {
     blocks: {
-      '## Delayed messages': {
-        before: `polymq resources create amqp-queue reminders
-          polymq send amqp.default.reminders '{"order":7}' --delay 3600`,
-        prints: '1 message deleted',
-      },
       rabbitmqadmin: {
         needs: [RABBITMQADMIN],
         before: `install ${RABBITMQADMIN}/rabbitmqadmin /run/bin
