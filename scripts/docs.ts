@@ -1,5 +1,5 @@
 // `npm run docs [-- --serve]`: builds the manual's site into site/dist. See site/README.md.
-import { execSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -15,6 +15,12 @@ function isInstalled(): boolean {
   return existsSync(installed) && statSync(installed).mtimeMs >= statSync(wanted).mtimeMs;
 }
 
+/** Ends this program if the command fails. The command has then printed why. */
+function runInSite(command: string): void {
+  const { status } = spawnSync(command, { cwd: SITE, shell: true, stdio: 'inherit' });
+  if (status !== 0) process.exit(status ?? 1);
+}
+
 const { values: options } = parseArgs({ options: { serve: { type: 'boolean', default: false } } });
 
 const broken = stage(ROOT, join(SITE, 'pages'));
@@ -22,8 +28,8 @@ if (broken.length > 0) {
   console.error(`These links lead to no file or no heading:\n${broken.join('\n')}`);
   process.exit(1);
 }
-if (!isInstalled()) execSync('npm ci --no-audit --no-fund', { cwd: SITE, stdio: 'inherit' });
-execSync('npm run --silent build', { cwd: SITE, stdio: 'inherit' });
+if (!isInstalled()) runInSite('npm ci --no-audit --no-fund');
+runInSite('npm run --silent build');
 
 if (options.serve) {
   const server = await preview({

@@ -27,7 +27,7 @@ export default defineConfig({
   head: [['link', { rel: 'icon', href: 'data:,' }]],
   ignoreDeadLinks: 'localhostLinks',
   markdown: {
-    // Pages must read as they do on GitHub, so VitePress's own syntax is off.
+    // Text such as <name> or {key} must stay text, as it does on GitHub.
     html: false,
     linkify: false,
     attrs: { disable: true },

@@ -46,7 +46,7 @@ export const COMMANDS: Recipes = {
   'docs/reference/messages.md': {
     setUp: devWith(`connectors: {
       aws: { queues: [{ name: orders, deadLetter: { queue: orders-dlq, maxReceiveCount: 1 } }, orders-dlq, parked], topics: [orders] },
-      amqp: { queues: [jobs], exchanges: [{ name: orders, type: topic }] },
+      amqp: { queues: [jobs] },
       kafka: { topics: [{ name: orders, partitions: 3 }] } }`),
     blocks: {
       '--state in-flight': {

@@ -21,9 +21,20 @@ export const TASKS: Recipes = {
       'polymq redrive': { after: 'polymq search amqp.default.jobs resize' },
     },
   },
-  'docs/tasks/order.md': { blocks: { 'polymq peek': { prints: 'its message group is blocked' } } },
+  'docs/tasks/order.md': {
+    blocks: {
+      'polymq peek': { prints: 'its message group is blocked' },
+      '--tag customer=ann': {
+        after: `polymq send amqp.default.orders 'ann paid' --tag customer=ann
+          post queues/amqp.default.orders/receive '{"leaseMs": 60000}'
+          polymq peek amqp.default.orders`,
+        prints: "group 'ann' is blocked",
+      },
+    },
+  },
   'docs/tasks/delays.md': {
     blocks: {
+      scheduleMessages: { before: 'polymq resources create servicebus-queue reminders' },
       'sqs.later': { after: 'eventually polymq search kafka.reminders "order 8"' },
       'polymq discard': { prints: '1 message deleted' },
     },
@@ -41,7 +52,7 @@ export const TASKS: Recipes = {
           ]),
         ].join('\n'),
       },
-      '--dry-run': { before: 'polymq dev\nnode block.mjs', prints: 'audit' },
+      '--dry-run': { before: 'node block.mjs', prints: 'sqs.billing' },
     },
   },
   'docs/tasks/duplicates.md': {
