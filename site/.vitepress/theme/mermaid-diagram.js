@@ -2,7 +2,8 @@ import { useData } from 'vitepress';
 import { h, onMounted, ref, watch } from 'vue';
 
 /** A diagram that would have to shrink further scrolls sideways, so that its text stays readable on a phone. */
-const SCALE_MIN = 0.6;
+const SCALE_MIN = 0.5;
+const NARROW_SEQUENCE = { diagramMarginX: 4, actorMargin: 16, width: 110, mirrorActors: false };
 let drawn = 0;
 
 export const MermaidDiagram = {
@@ -13,7 +14,11 @@ export const MermaidDiagram = {
 
     async function draw() {
       const { default: mermaid } = await import('mermaid');
-      mermaid.initialize({ startOnLoad: false, theme: isDark.value ? 'dark' : 'neutral' });
+      mermaid.initialize({
+        startOnLoad: false,
+        theme: isDark.value ? 'dark' : 'neutral',
+        sequence: NARROW_SEQUENCE,
+      });
       const { svg } = await mermaid.render(`diagram-${drawn++}`, decodeURIComponent(props.source));
       // The reader may have left the page meanwhile.
       if (!frame.value) return;
