@@ -163,6 +163,8 @@ export class PolicyGate implements Gatekeeper {
   readonly broker: Broker;
   readonly #rules = new Map<string, RegistryRule>();
   readonly #clients = new Map<string, GatedClient>();
+  /** A connection asks with the same origin for each message, and this spares it the key of `#clients`. */
+  readonly #latestClients = new WeakMap<Origin, GatedClient>();
   /** The long-running operations that are checked again when the policy changes. */
   readonly #tracked = new Map<Tracked, GatedClient>();
   readonly #watchers = new Set<() => void>();
@@ -203,6 +205,14 @@ export class PolicyGate implements Gatekeeper {
   }
 
   clientOf(principal: string, origin: Origin): Client {
+    const latest = this.#latestClients.get(origin);
+    if (latest?.principal === principal) return latest;
+    const client = this.#sharedClientOf(principal, origin);
+    this.#latestClients.set(origin, client);
+    return client;
+  }
+
+  #sharedClientOf(principal: string, origin: Origin): GatedClient {
     const key = `${origin.protocol}\n${origin === NO_HOST ? '-' : origin.address}\n${principal}`;
     const known = this.#clients.get(key);
     if (known !== undefined) return known;

@@ -179,7 +179,8 @@ export class Pipeline implements JournalListener {
     enqueued: Omit<Lasting, 'entry' | 'synced'> & { readonly synced?: boolean },
   ): void {
     this.#writeLost();
-    this.#lasting({ ...enqueued, entry: writer.take(), synced: enqueued.synced ?? true });
+    // The spread comes last, because Node.js 20 gives each object that adds fields after a spread a hidden class of its own.
+    this.#lasting({ entry: writer.take(), synced: true, ...enqueued });
   }
 
   /** Ends the open entry of `writer`. A small one is copied into `main`'s arena to keep writes contiguous. */

@@ -169,8 +169,8 @@ export class AmqpChannel implements AckedChannel {
     const isQuorum = queue.type === 'quorum';
     const dispatchMode = noAck ? ({ kind: 'auto' } as const) : ({ kind: 'lease', leaseMs: 0 } as const);
     return grant.consume({
-      ...common,
       dispatchMode,
+      ...common,
       priority: consumer.priority,
       exclusive,
       single,

@@ -7,6 +7,9 @@ export const PREFIX = 'amqp.';
 /** The maximum length of a queue's channel name, including the prefix and the virtual host. */
 const CHANNEL_CHARS_MAX = 255;
 
+/** The names whose channel in access rules is remembered. */
+const RULE_CHANNELS_MAX = 4_096;
+
 /** Characters that a channel name may not contain. */
 // eslint-disable-next-line no-control-regex -- control characters are exactly what is refused
 const ILLEGAL = /[;:*>\s\u0000-\u001f\u007f]/u;
@@ -23,6 +26,8 @@ export interface NameRules {
 /** Maps virtual hosts and queues to channels: queue `q` of virtual host `v` is channel `amqp.{v}.{q}`. */
 export class QueueChannelMapping {
   readonly #rules: NameRules;
+  /** By name. Access rules are checked for each publish and each acknowledgement. */
+  readonly #ruleChannels = new Map<string, { readonly vhost: string; readonly channel: ChannelName }>();
 
   constructor(rules: NameRules) {
     this.#rules = rules;
@@ -75,6 +80,15 @@ export class QueueChannelMapping {
 
   /** The name of a queue or an exchange in access rules and routes. Unlike `channelOf`, it refuses nothing. */
   ruleChannel(vhost: string, name: string): ChannelName {
+    const known = this.#ruleChannels.get(name);
+    if (known?.vhost === vhost) return known.channel;
+    if (this.#ruleChannels.size >= RULE_CHANNELS_MAX) this.#ruleChannels.clear();
+    const channel = this.#buildRuleChannel(vhost, name);
+    if (name.length <= CHANNEL_CHARS_MAX) this.#ruleChannels.set(name, { vhost, channel });
+    return channel;
+  }
+
+  #buildRuleChannel(vhost: string, name: string): ChannelName {
     let segment = vhost;
     try {
       segment = this.vhostSegment(vhost);
@@ -136,10 +150,7 @@ function encode(char: string): string {
  * is not a legal queue name is used unchanged.
  */
 export function channelOf(mapping: QueueChannelMapping, vhost: string, resource: string): ChannelName {
-  const segment = mapping.vhostSegment(vhost);
-  try {
-    return mapping.channelOf(segment, resource);
-  } catch {
-    return `amqp.${segment}.${resource}` as ChannelName;
-  }
+  // Unlike `ruleChannel`, this refuses an illegal virtual host.
+  mapping.vhostSegment(vhost);
+  return mapping.ruleChannel(vhost, resource);
 }
