@@ -10,6 +10,7 @@ const SHORT = [
   'test/contract/journal',
   'test/conformance/drivers',
   'test/interop/security/tls-listeners',
+  'test/process/io-threads/',
   'test/process/lifecycle/serve',
   'test/process/package/compile-cache',
 ];

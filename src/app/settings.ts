@@ -11,7 +11,7 @@ import {
 } from '../ops/config/sections.js';
 import { hasInitScripts, initScriptsSettings } from '../ops/config/init-scripts.js';
 import { natsSettings } from '../ops/config/nats.js';
-import { connectionSettings, requestSettings } from '../ops/config/requests.js';
+import { connectionSettings, ioSettings, requestSettings } from '../ops/config/requests.js';
 import {
   authenticationSettings,
   authorizationSettings,
@@ -33,6 +33,7 @@ const brokerSettings = v.object({
   api: apiSettings,
   requests: requestSettings,
   connections: connectionSettings,
+  io: ioSettings,
   store: storeSettings,
   nats: natsSettings,
   log: logSettings,

@@ -27,6 +27,8 @@ export interface MetricsSources extends QueueSources {
   readonly certificates?: CertificateExpiry | undefined;
   readonly version: string;
   readonly memory?: MemoryAccount;
+  /** The open connections of each I/O thread. */
+  readonly threadConnections?: () => readonly number[];
   readonly storageQuotas?: StorageQuotas | undefined;
   /** The keys of the settings whose changes wait for a restart. */
   readonly restartNeeded?: () => readonly string[];
@@ -49,6 +51,9 @@ export function createMetrics(sources: MetricsSources): Metrics {
   let statuses: readonly NamedStatus[] = [];
   brokerMetrics(metrics, stats);
   if (sources.memory !== undefined) memoryMetrics(metrics, sources.memory);
+  metrics.gauge('io_thread_connections', 'Open connections of each running I/O thread.', () =>
+    (sources.threadConnections?.() ?? []).map((value, i) => ({ labels: { thread: String(i + 1) }, value })),
+  );
   metrics.counter('messages_dropped_total', 'Messages that the broker discarded, by reason.', () =>
     Array.from(sources.drops ?? [], ([reason, value]) => ({ labels: { reason }, value })),
   );

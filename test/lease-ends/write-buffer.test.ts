@@ -2,9 +2,10 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { ManualClock } from '../../src/base/clock.js';
+import { ThreadSocket } from '../../src/transport/net/threads/thread-socket.js';
 import { amqp } from '../rig/clients/amqp.js';
 import { Peer } from '../rig/clients/amqp10-peer.js';
 import { amqp10 } from '../rig/clients/amqp10.js';
@@ -28,6 +29,8 @@ const server = useServer({
   alone: true,
   clock,
   config: {
+    // The disk's journal may wait for this clock before it writes.
+    store: { engine: 'memory' },
     connectors: {
       amqp10: { enable: true, port: 0 },
       stomp: { enable: true, webSocketEnable: true },
@@ -42,6 +45,8 @@ const accepted: Socket[] = [];
 const onAccepted = (event: unknown) => accepted.push((event as { socket: Socket }).socket);
 beforeAll(() => subscribe('net.server.socket', onAccepted));
 afterAll(() => void unsubscribe('net.server.socket', onAccepted));
+let threadSockets: readonly Socket[] = [];
+beforeEach(() => void (threadSockets = vi.spyOn(ThreadSocket.prototype, 'start').mock.contexts as Socket[]));
 
 const cuts: (() => void)[] = [];
 afterEach(() => cuts.splice(0).forEach((cut) => cut()));
@@ -52,7 +57,7 @@ function kept<Client extends { cut(): void }>(client: Client): Client {
 }
 
 function lastSocketOf(listener: string): Socket {
-  return accepted.findLast(({ localPort }) => localPort === endpoint.port(listener))!;
+  return [...accepted, ...threadSockets].findLast(({ localPort }) => localPort === endpoint.port(listener))!;
 }
 
 type Counts = Record<'ready' | 'inFlight', number>;
@@ -303,7 +308,7 @@ it('spares the records of a share fetch whose response waits behind another', as
     expect(await member.fetch({ maxWaitMs: 0 })).toMatch(/^0-0/);
     expect(await member.ack(0, 0, 'release')).toBe('NONE');
   }
-  const socket = accepted.find(({ remotePort }) => remotePort === own.localPort)!;
+  const socket = [...accepted, ...threadSockets].find(({ remotePort }) => remotePort === own.localPort)!;
   socket.cork();
   for (const [, member] of members) {
     const before = socket.writableLength;

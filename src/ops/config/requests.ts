@@ -1,5 +1,8 @@
 import * as v from 'valibot';
-import { wholeSetting } from '../../input/schemas/settings.js';
+import { inDev, wholeSetting } from '../../input/schemas/settings.js';
+import { whole } from '../../input/schemas/shapes.js';
+
+const IO_THREADS_MAX = 16;
 
 export const requestSettings = v.object({
   memoryMaxBytes: wholeSetting(
@@ -18,5 +21,18 @@ export const connectionSettings = v.object({
     'Bytes of memory that all connections together may hold in unsent output, unsettled messages and open transactions. ' +
       'Above half of it, a client gets more only when it has read what it has. Above all of it, the largest stalled connections are closed. ' +
       "0 means a sixteenth of the machine's or container's memory, at most 512 MiB.",
+  ),
+});
+
+export const ioSettings = v.object({
+  threads: inDev(
+    v.pipe(
+      v.optional(whole(0, IO_THREADS_MAX)),
+      v.description(
+        'Threads that accept connections, encrypt, and move bytes for the main thread. If it is not set, they start when 128 connections are open: ' +
+          "one for each core beyond two, and at most three. A container's CPU limit counts, and with less than 1 GiB of memory there are fewer.",
+      ),
+    ),
+    0,
   ),
 });

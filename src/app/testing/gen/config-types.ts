@@ -19,6 +19,11 @@ export interface TestBrokerConfig {
         readonly memoryMaxBytes?: number | undefined;
       }
     | undefined;
+  readonly io?:
+    | {
+        readonly threads?: number | undefined;
+      }
+    | undefined;
   readonly store?:
     | {
         readonly path?: string | undefined;
