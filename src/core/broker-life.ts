@@ -259,7 +259,7 @@ export class BrokerLife {
       queues: groupedQueues - (this.#outboxPort?.queues ?? 0),
       subChannels: queues.byId.size - groupedQueues,
       logs: this.logs.byId.size - (this.#outboxPort?.logs ?? 0),
-      messages: queues.table.used - outboxMessages - queues.groupStates.count,
+      messages: queues.ownedSlots - outboxMessages - queues.groupStates.count,
       outboxMessages,
       memoryBytes: this.queues.admission.memoryBytes,
       liveBytes: queues.live.total - this.logs.pages.storedBytes,

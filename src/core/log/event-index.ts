@@ -80,6 +80,7 @@ export class EventIndex {
 
   /** Begins an empty index at `sequence`. */
   startAt(sequence: number): void {
+    this.revision++;
     this.#chunks = [];
     this.#base = this.#first = this.#end = sequence;
   }

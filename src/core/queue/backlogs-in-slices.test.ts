@@ -8,6 +8,8 @@ import { MemoryJournal } from '../../journal/memory/index.js';
 import { openBroker } from '../broker.js';
 import { channelName } from '../channel-name.js';
 import { PURGE_STEP_MESSAGES } from './settle/purger.js';
+import { MessageTable } from './state/message-table.js';
+import { DELETION_STEP_MESSAGES } from './state/orphans.js';
 
 const channel = channelName('q');
 const body = Buffer.from('x');
@@ -24,6 +26,64 @@ async function withBacklog(thousands: number, { delayMs = 0, retentionMs = 0 } =
     );
   return { broker, clock, journal, ready: () => broker.queueStats(channel)?.ready };
 }
+
+describe('a deleted queue with a large backlog', () => {
+  const COUNT = 2 * DELETION_STEP_MESSAGES + 5000;
+
+  it.each([
+    ['ready', 0],
+    ['delayed', 1000],
+  ])('is gone at once, and releases its %s messages over several turns', async (_, delayMs) => {
+    const { broker, clock } = await withBacklog(COUNT / 1000, { delayMs });
+    shortenSlices(0);
+    const released = vi.spyOn(MessageTable.prototype, 'release').mock.calls;
+    await broker.change([{ do: 'delete-queue', channel }]);
+    expect([broker.queueStats(channel), broker.stats().messages]).toEqual([undefined, 0]);
+    const counts = [released.length];
+    clock.advance(2 * delayMs);
+    while (released.length < COUNT) {
+      await nextTurn();
+      if (released.length !== counts.at(-1)) counts.push(released.length);
+    }
+    expect(counts).toEqual([DELETION_STEP_MESSAGES, 2 * DELETION_STEP_MESSAGES, COUNT]);
+    expect(broker.stats()).toMatchObject({ messages: 0, liveBytes: 0 });
+  });
+
+  it('leaves nothing to a queue of the same name and groups, or to a checkpoint of that time', async () => {
+    const { broker, clock, journal } = await withBacklog(0);
+    const grouped = channelName('grouped');
+    const group = channelName('grouped/a');
+    const create = {
+      do: 'create-queue',
+      channel: grouped,
+      settings: { subChannels: 'ordered', subChannelMarks: ['/'] },
+    } as const;
+    await broker.change([create]);
+    for (let sent = 0; sent < COUNT; sent += 1000)
+      await broker.send(Array.from({ length: 1000 }, () => ({ channel: group, body })));
+    let resume = (): void => undefined;
+    vi.spyOn(Slice.prototype, 'isSpent').mockReturnValue(true);
+    const next = vi
+      .spyOn(Slice.prototype, 'next')
+      .mockReturnValueOnce(new Promise((resolve) => (resume = resolve)));
+    await broker.change([{ do: 'delete-queue', channel: grouped }]);
+    while (next.mock.calls.length === 0) await nextTurn();
+    vi.restoreAllMocks();
+    await broker.change([create]);
+    await broker.send([{ channel: group, body }]);
+    const { bytes } = broker.queueStats(grouped)!;
+    await broker.checkpoint();
+    expect(broker.stats().liveBytes).toBeGreaterThan(bytes);
+    const image = journal.image();
+    const restarted = await openBroker({ journal: new MemoryJournal({ image }), clock, log: silentLog });
+    resume();
+    while (broker.stats().liveBytes > bytes) await nextTurn();
+    for (const one of [broker, restarted]) {
+      expect(one.queueStats(grouped)).toMatchObject({ ready: 1, bytes });
+      expect(one.stats()).toMatchObject({ messages: 1, liveBytes: bytes });
+    }
+  });
+});
 
 describe('a large backlog', () => {
   it('reaches a consumer without a limit over several turns, in order', async () => {

@@ -1,6 +1,8 @@
 import { expiryTime } from '../../base/expiry.js';
 import { SystemIds, type IdSource } from '../../base/ids.js';
 import type { DeadlineSource } from '../../base/scheduler.js';
+import { runAtOnce, runInSlices, type Steps } from '../../base/slices.js';
+import { nextTurn } from '../../base/turn.js';
 import { isInternal, type ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError } from '../errors.js';
@@ -396,7 +398,7 @@ export class QueueService {
     this.#core.queues.touch(groupedQueue);
   }
 
-  /** Deletes a queue and its groups in memory. The caller has journaled it. Replay does not ask for a report. */
+  /** Deletes a queue and its groups in memory. The caller has journaled it. Replay asks for no report, and then nothing is left for later turns. */
   drop(groupedQueue: GroupedQueue, { report = false } = {}): void {
     this.dispatcher.cancelAll(groupedQueue);
     this.locks.forget(groupedQueue);
@@ -405,10 +407,22 @@ export class QueueService {
     // The counts of a deleted queue stay in the totals, which never included those of this one.
     if (this.#core.events.holdsState({ channel: groupedQueue.base.name, settings: groupedQueue.settings }))
       for (const event of COUNTED_EVENTS) groupedQueue[event] = 0;
-    const remove = (): void => this.#core.queues.dropGroupedQueue(groupedQueue);
+    const remove = (): void => {
+      const releases = this.#core.queues.dropGroupedQueue(groupedQueue);
+      if (releases === undefined) return;
+      if (report) void this.#releaseLater(releases);
+      else runAtOnce(releases);
+    };
     const deleted = { dropReason: 'deleted', reason: 'the queue was deleted' } as const;
     if (report) reportRemoval(this.#core, groupedQueue, deleted, remove);
     else remove();
+  }
+
+  async #releaseLater(releases: Steps): Promise<void> {
+    await nextTurn();
+    await runInSlices(releases).catch((error: unknown) => {
+      this.#core.log.error('Internal error while releasing the messages of a deleted queue', { error });
+    });
   }
 
   stats(name: ChannelName, withActivity = false): QueueStats | undefined {

@@ -2,26 +2,16 @@ import type { ByteReader, ByteWriter } from '../../base/bytes.js';
 import type { SavedBatchState } from '../log/batches/batch-state.js';
 import { isBatchLog, type BatchLog } from '../log/event-log.js';
 import type { LogService } from '../log/log-service.js';
-import { BATCH_TABLE, type IndexTables } from './index-tables.js';
+import { BATCH_LOG_LIST, type LogRows } from './log-rows.js';
 
 /**
  * A part of a checkpoint's description, which is absent if there are no batch logs and no part follows. For each, it has the id, the
  * state as JSON, and the end offset and highest timestamp of each event in its index.
  */
-export function writeBatchLogs(
-  w: ByteWriter,
-  logs: LogService,
-  tables: IndexTables,
-  isFollowed: boolean,
-): void {
+export function writeBatchLogs(w: ByteWriter, logs: LogService, rows: LogRows, isFollowed: boolean): void {
   const batchLogs = [...logs.byId.values()].filter(isBatchLog);
   if (batchLogs.length === 0 && !isFollowed) return;
-  w.varint(batchLogs.length);
-  for (const { id, index, batches } of batchLogs) {
-    w.u32(id);
-    w.text(JSON.stringify(batches.save()));
-    tables.write(w, BATCH_TABLE, index);
-  }
+  rows.write(w, BATCH_LOG_LIST, batchLogs);
 }
 
 export function readBatchLogs(r: ByteReader, logs: LogService): void {

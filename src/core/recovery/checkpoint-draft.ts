@@ -1,6 +1,7 @@
 import type { PartitionState } from './checkpoint.js';
 import { DedupTables } from './dedup-tables.js';
 import { IndexTables } from './index-tables.js';
+import { LogRows } from './log-rows.js';
 import { RegistryTable } from './registry-table.js';
 
 /** The parts of one checkpoint that can be made in slices. The checkpoint itself is written in one tick, and completes them. */
@@ -8,18 +9,20 @@ export class CheckpointDraft {
   readonly tables = new IndexTables();
   readonly dedup: DedupTables;
   readonly registry: RegistryTable;
+  readonly logRows: LogRows;
   readonly #state: PartitionState;
 
   constructor(state: PartitionState) {
     this.#state = state;
     this.dedup = new DedupTables(state.core.queues);
     this.registry = new RegistryTable(state.registry);
+    this.logRows = new LogRows(state.logs, this.tables);
   }
 
   /** Whether the state is so large that `prepare` should come first. */
   get isLarge(): boolean {
     const { logs } = this.#state;
-    return IndexTables.areLong(logs) || this.dedup.areLong || this.registry.isLarge;
+    return IndexTables.areLong(logs) || this.dedup.areLong || this.registry.isLarge || this.logRows.areMany;
   }
 
   async prepare(): Promise<void> {
@@ -27,5 +30,6 @@ export class CheckpointDraft {
     if (IndexTables.areLong(logs)) await this.tables.prepare(logs);
     if (this.dedup.areLong) await this.dedup.prepare();
     if (this.registry.isLarge) await this.registry.prepare();
+    if (this.logRows.areMany) await this.logRows.prepare();
   }
 }

@@ -27,7 +27,7 @@ import { CheckpointDraft } from './checkpoint-draft.js';
 import { readGroupStates, writeGroupStates } from './group-state-checkpoint.js';
 import { CheckpointImage } from './checkpoint-image.js';
 import { restoreTable } from './table-image.js';
-import { EVENT_TABLE, type IndexTables } from './index-tables.js';
+import { LOG_LIST } from './log-rows.js';
 import { readPagedLogs, writePagedLogs } from './page-checkpoint.js';
 import { assertCounts } from './checkpoint-counts.js';
 
@@ -57,7 +57,7 @@ export function writeCheckpoint(
   arriving: readonly number[],
   draft = new CheckpointDraft(state),
 ): CheckpointImage {
-  const { tables } = draft;
+  const { tables, logRows } = draft;
   const { core, queues, logs, registry } = state;
   const { table } = core.queues;
   const w = new ByteWriter(64 * 1024);
@@ -74,7 +74,7 @@ export function writeCheckpoint(
   w.varint(arriving.length);
   for (const slot of arriving) w.varint(slot);
   writeExtras(w, core);
-  writeLogs(w, logs, tables);
+  logRows.write(w, LOG_LIST, [...logs.byId.values()]);
   writeNames(w, queues, draft);
   // The table never shrinks in memory, but a drained backlog must not leave large checkpoints behind.
   let end = table.end;
@@ -86,7 +86,7 @@ export function writeCheckpoint(
   writeRetired(w, core);
   const hasPages = logs.pages.pagedLogs.size > 0;
   const hasCalls = !core.calls.isEmpty;
-  writeBatchLogs(w, logs, tables, hasCalls || hasPages || core.queues.groupStates.count > 0);
+  writeBatchLogs(w, logs, logRows, hasCalls || hasPages || core.queues.groupStates.count > 0);
   writeGroupStates(w, core.queues, hasCalls || hasPages);
   writePagedLogs(w, logs, hasCalls);
   core.calls.save(w);
@@ -164,24 +164,6 @@ function writeExtras(w: ByteWriter, core: CoreContext): void {
     w.varint(slot);
     w.u64(table.state(slot) === State.inFlight ? storedLeaseEnd(core.clock, deadline) : deadline);
   });
-}
-
-function writeLogs(w: ByteWriter, logs: LogService, tables: IndexTables): void {
-  w.varint(logs.byId.size);
-  for (const log of logs.byId.values()) {
-    w.u32(log.id);
-    w.text(log.name);
-    w.text(JSON.stringify(log.settings));
-    w.u64(log.lastStoredAt);
-    w.u64(log.index.first);
-    w.u64(log.index.end);
-    tables.write(w, EVENT_TABLE, log.index);
-    w.varint(log.cursors.size);
-    for (const [name, sequence] of log.cursors) {
-      w.text(name);
-      w.u64(sequence);
-    }
-  }
 }
 
 function writeNames(w: ByteWriter, queues: QueueService, { registry, tables }: CheckpointDraft): void {

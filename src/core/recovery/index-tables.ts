@@ -4,7 +4,7 @@ import type { EventIndex } from '../log/event-index.js';
 import type { LogService } from '../log/log-service.js';
 
 /** A table of a checkpoint with one row for each event in the tail of an index. */
-interface Table {
+export interface Table {
   readonly rowBytes: number;
   writeRow(view: DataView, at: number, index: EventIndex, sequence: number): void;
 }
@@ -53,6 +53,13 @@ export class IndexTables {
 
   static areLong(logs: LogService): boolean {
     return logs.pages.tails.events > SLICE_EVENTS;
+  }
+
+  /** Writes a table that is too short for `prepare`. Returns false for a longer one. */
+  static writeIfShort(w: ByteWriter, table: Table, index: EventIndex): boolean {
+    if (index.size >= PREPARED_EVENTS_MIN) return false;
+    if (index.size > 0) fill(w.table(index.size * table.rowBytes), table, index, index.first);
+    return true;
   }
 
   async prepare(logs: LogService): Promise<void> {

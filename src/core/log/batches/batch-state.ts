@@ -1,3 +1,4 @@
+import { hasEntries } from '../../../base/has-entries.js';
 import {
   NO_PRODUCER,
   type AbortedTransaction,
@@ -22,6 +23,8 @@ export interface SavedBatchState {
   readonly aborted: readonly Aborted[];
   readonly windows?: readonly (readonly [string, WindowChange])[] | undefined;
 }
+
+const NO_WINDOWS: NonNullable<SavedBatchState['windows']> = [];
 
 /**
  * The offsets, producers and transactions of one batch log. It changes when a batch is written, so that the next batch can be checked at
@@ -170,6 +173,20 @@ export class BatchState {
     const { start, next } = this;
     const windows = this.windows && Array.from(this.windows, ([name, one]) => [name, one.save()] as const);
     return { start, next, producers: [...states], open: [...open], aborted: [...this.#aborted], windows };
+  }
+
+  /** Whether `save` would return the same again. The states of producers, aborted transactions and runs are immutable. */
+  isAsSaved({ start, next, producers, open, aborted, windows = NO_WINDOWS }: SavedBatchState): boolean {
+    return (
+      start === this.start &&
+      next === this.next &&
+      hasEntries(this.producers.states, producers) &&
+      hasEntries(this.producers.open, open) &&
+      aborted.length === this.#aborted.length &&
+      aborted.every((one, at) => one === this.#aborted[at]) &&
+      windows.length === (this.windows?.size ?? 0) &&
+      windows.every(([name, saved]) => this.windows?.get(name)?.isAsSaved(saved) === true)
+    );
   }
 
   restore(saved: SavedBatchState): void {

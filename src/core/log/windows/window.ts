@@ -49,6 +49,11 @@ export class Window {
   save(): WindowChange {
     return { origin: this.origin, start: this.start, at: this.changedAt, runs: this.runs };
   }
+
+  /** Whether `save` would return the same again. */
+  isAsSaved({ origin, start, at, runs }: WindowChange): boolean {
+    return origin === this.origin && start === this.start && at === this.changedAt && runs === this.runs;
+  }
 }
 
 export function doneRun({ first, end }: OffsetRange): WindowRun {

@@ -59,10 +59,10 @@ export function reportRemoval(
   { dropReason, reason, client }: Drop & { readonly client?: string | undefined },
   remove: () => void,
 ): void {
-  const { tracked, table } = core.queues;
+  const { tracked } = core.queues;
   const resource = isReporting(core) ? placeOf(core, base)?.resource : undefined;
   const listed: { readonly messageId: string; readonly queueSlot: number }[] = [];
-  const before = table.used;
+  const before = core.queues.ownedSlots;
   if (resource !== undefined)
     tracked.onRelease = ({ id }, queueSlot) => {
       if (id !== '' && listed.push({ messageId: id, queueSlot }) === BULK_EVENTS_MAX)
@@ -73,7 +73,7 @@ export function reportRemoval(
   } finally {
     tracked.onRelease = undefined;
   }
-  const count = before - table.used;
+  const count = before - core.queues.ownedSlots;
   countDrops(core, base, dropReason, count);
   if (resource === undefined) return;
   const shared = { at: core.clock.now(), resource, client };

@@ -1,6 +1,7 @@
 import type { Clock } from '../../../base/clock.js';
 import { DeadlineHeap } from '../../../base/deadline-heap.js';
 import { NumberMap } from '../../../base/number-map.js';
+import type { Steps } from '../../../base/slices.js';
 import type { ChannelName } from '../../channel-name.js';
 import { PARKED } from '../../commit-types.js';
 import { BrokerError } from '../../errors.js';
@@ -18,9 +19,9 @@ import { deathOf, HeldDeadLetters, isHeld } from '../dead-letter/held-dead-lette
 import { MessageTable, State } from './message-table.js';
 import { offer } from './offers.js';
 import { boundDelay, raiseDelays, raisedDelayEnd } from './ordered-delays.js';
+import { Orphans } from './orphans.js';
 import { REQUEUED_LEVEL } from './priority-levels.js';
 import { TrackedMessages } from '../reports/tracked-messages.js';
-import type { SlotList } from './slot-list.js';
 import type { QueueSettings } from '../../queue-types.js';
 import type { OnViolation } from '../../ports/invariants.js';
 
@@ -67,12 +68,14 @@ export class QueueStore {
   keepsEmpty = false;
   /** Messages and events that were set aside because their stored bytes are damaged. */
   damaged = 0;
+  readonly #orphans: Orphans;
   readonly #clock: Clock | undefined;
 
   constructor(live: LiveExtents, violated?: OnViolation, clock?: Clock) {
     this.#clock = clock;
     this.dedupIds = new DedupWindows(clock);
     this.table = new MessageTable(violated);
+    this.#orphans = new Orphans(this.table, (slot) => this.#release(slot));
     this.directory = new Directory(this.table);
     this.byId = this.directory.byId;
     this.byName = this.directory.byName;
@@ -122,31 +125,33 @@ export class QueueStore {
     return true;
   }
 
-  /** Removes a queue with all its groups and messages. */
-  dropGroupedQueue(groupedQueue: GroupedQueue): void {
-    for (const member of groupedQueue.members) {
-      for (const list of member.lists) this.#releaseList(list);
-      member.ready = 0;
-    }
-    this.#releaseList(groupedQueue.delayed);
+  /** The slots in use, without those that a deleted queue has yet to release. */
+  get ownedSlots(): number {
+    return this.table.used - this.#orphans.count;
+  }
+
+  /** Removes a queue with all its groups and messages. If it has many, the caller must run the returned steps, which release their slots. */
+  dropGroupedQueue(groupedQueue: GroupedQueue): Steps | undefined {
+    for (const member of groupedQueue.members) member.ready = 0;
+    const releases = this.#orphans.take(groupedQueue);
+    const isReleased = releases.next().done === true;
     this.heldDeadLetters.clear(groupedQueue);
     for (const slot of groupedQueue.inFlight.values()) this.#release(slot);
     groupedQueue.inFlight.clear();
     groupedQueue.ready = 0;
     this.dedupIds.clear(groupedQueue);
+    const freeIdsBefore = this.directory.freeIds.length;
     this.directory.forgetGroupedQueue(groupedQueue);
     this.retention.remove(groupedQueue.base.id);
+    // A new group that took one of these ids would appear to own the remaining slots.
+    return isReleased
+      ? undefined
+      : this.#freeIdsAfter(releases, this.directory.freeIds.splice(freeIdsBefore));
   }
 
-  #releaseList(list: SlotList): void {
-    const table = this.table;
-    for (let slot = list.head; slot >= 0;) {
-      const next = table.next(slot);
-      this.#release(slot);
-      slot = next;
-    }
-    list.head = list.tail = -1;
-    list.count = 0;
+  *#freeIdsAfter(releases: Steps, ids: readonly number[]): Steps {
+    yield* releases;
+    for (const id of ids) this.directory.freeIds.push(id);
   }
 
   queueOf(slot: number): Queue {

@@ -1,0 +1,206 @@
+import { ByteWriter } from '../../base/bytes.js';
+import { hasEntries } from '../../base/has-entries.js';
+import { Slice } from '../../base/slices.js';
+import type { SavedBatchState } from '../log/batches/batch-state.js';
+import type { EventLog } from '../log/event-log.js';
+import type { LogService } from '../log/log-service.js';
+import type { LogSettings } from '../log-types.js';
+import { BATCH_TABLE, EVENT_TABLE, IndexTables, type Table } from './index-tables.js';
+
+/** The logs that are looked at in one step. */
+const STEP_LOGS = 32;
+/** A checkpoint encodes fewer logs in its own tick. */
+export const PREPARED_LOGS_MIN = 1024;
+/** Each pass encodes the logs that have changed during the one before. */
+const PASSES_MAX = 3;
+/** Prepared rows are kept in blocks of about this size, so that no step copies a large buffer. */
+const BLOCK_BYTES = 256 * 1024;
+/** The rest is room for a block's last row. */
+const BLOCK_FULL_SHARE = 15 / 16;
+
+/** A list in a checkpoint with one row for each log. A row has a table of the log's index between its head and its tail. */
+export interface LogList {
+  readonly table: Table;
+  writeHead(w: ByteWriter, log: EventLog): void;
+  writeTail?(w: ByteWriter, log: EventLog): void;
+}
+
+/** `isCurrent` must compare everything that these two lists write. */
+export const LOG_LIST: LogList = {
+  table: EVENT_TABLE,
+  writeHead(w, { id, name, settings, lastStoredAt, index }) {
+    w.u32(id);
+    w.text(name);
+    w.text(JSON.stringify(settings));
+    w.u64(lastStoredAt);
+    w.u64(index.first);
+    w.u64(index.end);
+  },
+  writeTail(w, { cursors }) {
+    w.varint(cursors.size);
+    for (const [name, sequence] of cursors) {
+      w.text(name);
+      w.u64(sequence);
+    }
+  },
+};
+
+export const BATCH_LOG_LIST: LogList = {
+  table: BATCH_TABLE,
+  writeHead(w, { id, batches }) {
+    w.u32(id);
+    w.text(JSON.stringify(batches?.save()));
+  },
+};
+
+interface Range {
+  readonly block: ByteWriter;
+  readonly start: number;
+  readonly end: number;
+}
+
+interface Row extends Range {
+  /** Where a long table belongs, which `IndexTables` prepares. Undefined if the row has its table. */
+  readonly tableAt: number | undefined;
+}
+
+/** The rows of one log, with the state that they were made from. */
+interface Prepared {
+  readonly logRow: Row;
+  readonly batchRow: Row | undefined;
+  readonly settings: LogSettings;
+  readonly lastStoredAt: number;
+  readonly first: number;
+  readonly end: number;
+  readonly revision: number;
+  readonly cursors: readonly (readonly [string, number])[];
+  readonly batches: SavedBatchState | undefined;
+}
+
+/** It compares the state itself, so the code that changes a log need not report to the checkpoint. */
+function isCurrent(
+  prepared: Prepared,
+  { settings, lastStoredAt, index, cursors, batches }: EventLog,
+): boolean {
+  return (
+    prepared.settings === settings &&
+    prepared.lastStoredAt === lastStoredAt &&
+    prepared.first === index.first &&
+    prepared.end === index.end &&
+    prepared.revision === index.revision &&
+    hasEntries(cursors, prepared.cursors) &&
+    (prepared.batches === undefined || batches?.isAsSaved(prepared.batches) === true)
+  );
+}
+
+/** The logs of one checkpoint. Many are encoded in slices before the checkpoint's own tick, which encodes only those that have changed. */
+export class LogRows {
+  readonly #logs: LogService;
+  readonly #tables: IndexTables;
+  readonly #prepared = new Map<EventLog, Prepared>();
+  readonly #blocks = new Map<LogList, ByteWriter>();
+
+  constructor(logs: LogService, tables: IndexTables) {
+    this.#logs = logs;
+    this.#tables = tables;
+  }
+
+  get areMany(): boolean {
+    return this.#logs.byId.size >= PREPARED_LOGS_MIN;
+  }
+
+  async prepare(): Promise<void> {
+    const slice = new Slice();
+    for (let pass = 0; pass < PASSES_MAX; pass++) {
+      let encoded = 0;
+      for (const [at, log] of [...this.#logs.byId.values()].entries()) {
+        if (at % STEP_LOGS === 0 && slice.isSpent()) await slice.next();
+        // The position of an event that is not durable may still change, without a new revision.
+        if (log.committed !== log.index.end - 1 || this.#current(log) !== undefined) continue;
+        this.#prepared.set(log, this.#encode(log));
+        encoded++;
+      }
+      if (encoded < PREPARED_LOGS_MIN) return;
+    }
+  }
+
+  /** Writes the number of these logs, and their rows. */
+  write(w: ByteWriter, list: LogList, logs: readonly EventLog[]): void {
+    w.varint(logs.length);
+    const runs = new Runs((bytes) => this.#tables.insert(w, bytes));
+    for (const log of logs) {
+      const prepared = this.#current(log);
+      const row = list === LOG_LIST ? prepared?.logRow : prepared?.batchRow;
+      if (row === undefined) {
+        runs.flush();
+        list.writeHead(w, log);
+        this.#tables.write(w, list.table, log.index);
+        list.writeTail?.(w, log);
+      } else if (row.tableAt === undefined) runs.add(row);
+      else {
+        runs.add({ block: row.block, start: row.start, end: row.tableAt });
+        runs.flush();
+        this.#tables.write(w, list.table, log.index);
+        runs.add({ block: row.block, start: row.tableAt, end: row.end });
+      }
+    }
+    runs.flush();
+  }
+
+  #current(log: EventLog): Prepared | undefined {
+    const prepared = this.#prepared.get(log);
+    return prepared !== undefined && isCurrent(prepared, log) ? prepared : undefined;
+  }
+
+  #encode(log: EventLog): Prepared {
+    const { settings, lastStoredAt, index, cursors, batches } = log;
+    return {
+      logRow: this.#encodeRow(LOG_LIST, log),
+      batchRow: batches && this.#encodeRow(BATCH_LOG_LIST, log),
+      settings,
+      lastStoredAt,
+      first: index.first,
+      end: index.end,
+      revision: index.revision,
+      cursors: [...cursors],
+      batches: batches?.save(),
+    };
+  }
+
+  #encodeRow(list: LogList, log: EventLog): Row {
+    let block = this.#blocks.get(list);
+    if (block === undefined || block.length > BLOCK_BYTES * BLOCK_FULL_SHARE)
+      this.#blocks.set(list, (block = new ByteWriter(BLOCK_BYTES)));
+    const start = block.length;
+    list.writeHead(block, log);
+    const tableAt = IndexTables.writeIfShort(block, list.table, log.index) ? undefined : block.length;
+    list.writeTail?.(block, log);
+    return { block, start, end: block.length, tableAt };
+  }
+}
+
+/** Joins adjacent ranges, so that the rows of unchanged logs are inserted together. */
+class Runs {
+  readonly #insert: (bytes: Uint8Array) => void;
+  #block: ByteWriter | undefined;
+  #start = 0;
+  #end = 0;
+
+  constructor(insert: (bytes: Uint8Array) => void) {
+    this.#insert = insert;
+  }
+
+  add({ block, start, end }: Range): void {
+    if (block !== this.#block || start !== this.#end) {
+      this.flush();
+      this.#block = block;
+      this.#start = start;
+    }
+    this.#end = end;
+  }
+
+  flush(): void {
+    if (this.#block !== undefined) this.#insert(this.#block.buffer.subarray(this.#start, this.#end));
+    this.#block = undefined;
+  }
+}
