@@ -8,7 +8,7 @@ import { scaledTimeout } from './test/support/harness/switches.js';
 
 /*
  * A test's folder decides its project, apart from the files in scripts/suite-files.ts, and the project's prefix is its suite.
- * `npm test` runs `fast:*`, which needs only Node.js. CONTRIBUTING.md has the commands of the others.
+ * `npm test` runs `fast:*`, which needs only Node.js. test/running.md has the commands of the others.
  */
 
 // eslint-disable-next-line no-restricted-syntax -- the test commands set these

@@ -1,10 +1,23 @@
 // `npm test`, `test:system`, `test:simulation`, `test:faults` and `test:terraform`: builds, then runs one suite of
-// vitest.config.ts. Further arguments go to vitest. The last line is `N passed, N failed[, N skipped]`.
+// vitest.config.ts. `--connector NAME` selects one connector's files, and further arguments go to vitest.
+// The last line is `N passed, N failed[, N skipped]`.
 import { foreignTools } from '../test/support/harness/foreign.js';
+import { root } from './compile.js';
+import { expandConnectors, listTestFiles } from './connector-tests.js';
 import { report } from './counts.js';
 import { buildForTests, runVitest } from './vitest.js';
 
-const [suite = '', ...filters] = process.argv.slice(2);
+function readFilters(args: readonly string[]): readonly string[] {
+  try {
+    return expandConnectors(args, listTestFiles(root));
+  } catch (error) {
+    console.error((error as Error).message);
+    process.exit(2);
+  }
+}
+
+const [suite = '', ...args] = process.argv.slice(2);
+const filters = readFilters(args);
 
 buildForTests();
 if (suite === 'system' || suite === 'extended') {

@@ -45,7 +45,7 @@ export async function startRabbitMq(
   const scripts = scriptsFolder(prefix);
   if (scripts === undefined) {
     throw new Error(
-      `No RabbitMQ in ${join(prefix, 'lib', 'rabbitmq')}. CONTRIBUTING.md says how to install one.`,
+      `No RabbitMQ in ${join(prefix, 'lib', 'rabbitmq')}. test/running.md says how to install one.`,
     );
   }
   const folder = temporaryFolder();

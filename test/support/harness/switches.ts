@@ -1,4 +1,4 @@
-/* The environment variables that change what the tests do. CONTRIBUTING.md describes them. */
+/* The environment variables that change what the tests do. test/running.md describes them. */
 
 const { POLYMQ_TEST_SEED, POLYMQ_TEST_SCALE, POLYMQ_TEST_SDKS, POLYMQ_TEST_STALLS, POLYMQ_TEST_TERRAFORM } =
   process.env;
