@@ -1,3 +1,4 @@
+import { withFields } from '../../base/with-fields.js';
 import { BrokerError, shuttingDown } from '../errors.js';
 import { ENTRY_HEADER_BYTES, type Journal, type JournalListener, type Position } from '../ports/journal.js';
 import { EntryWriter } from './entry-writer.js';
@@ -179,8 +180,7 @@ export class Pipeline implements JournalListener {
     enqueued: Omit<Lasting, 'entry' | 'synced'> & { readonly synced?: boolean },
   ): void {
     this.#writeLost();
-    // The spread comes last, because Node.js 20 gives each object that adds fields after a spread a hidden class of its own.
-    this.#lasting({ entry: writer.take(), synced: true, ...enqueued });
+    this.#lasting(withFields(enqueued, { entry: writer.take(), synced: enqueued.synced ?? true }));
   }
 
   /** Ends the open entry of `writer`. A small one is copied into `main`'s arena to keep writes contiguous. */

@@ -1,3 +1,4 @@
+import { withFields } from '../../base/with-fields.js';
 import { uint31, withoutPadding } from './frames.js';
 import type { Http2Limits } from './limits.js';
 import { ConnectionError, ErrorCode, Flag } from './protocol.js';
@@ -39,7 +40,7 @@ export class HeaderBlocks {
       bytes = bytes.subarray(PRIORITY_BYTES);
     }
     const head = { streamId, isEnd: (flags & Flag.endStream) !== 0, isSelfDependent };
-    if ((flags & Flag.endHeaders) !== 0) return { ...head, bytes };
+    if ((flags & Flag.endHeaders) !== 0) return withFields(head, { bytes });
     this.#open = head;
     this.#add(bytes);
     return undefined;
@@ -59,7 +60,7 @@ export class HeaderBlocks {
     this.#open = undefined;
     this.#parts = [];
     this.#bytes = 0;
-    return { ...head, bytes };
+    return withFields(head, { bytes });
   }
 
   #add(bytes: Buffer): void {

@@ -1,3 +1,4 @@
+import { withFields } from '../../../base/with-fields.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError, isOutage } from '../../../core/errors.js';
 import type { Consumer as BrokerConsumer, Delivery, ConsumeRequest } from '../../../core/queue-types.js';
@@ -168,21 +169,22 @@ export class AmqpChannel implements AckedChannel {
     }
     const isQuorum = queue.type === 'quorum';
     const dispatchMode = noAck ? ({ kind: 'auto' } as const) : ({ kind: 'lease', leaseMs: 0 } as const);
-    return grant.consume({
-      dispatchMode,
-      ...common,
-      priority: consumer.priority,
-      exclusive,
-      single,
-      takesOver: isQuorum && rulesOf(this.host.config).takesOverByPriority,
-      rejoinsLast: isQuorum,
-      early: true,
-      pendingCredit: () => consumer.pendingCredit,
-      onReattach: (sent) => {
-        if (consumer.trial !== undefined) consumer.trial.reattachment = sent;
-      },
-      ...this.selector,
-    });
+    return grant.consume(
+      withFields(common, {
+        dispatchMode,
+        priority: consumer.priority,
+        exclusive,
+        single,
+        takesOver: isQuorum && rulesOf(this.host.config).takesOverByPriority,
+        rejoinsLast: isQuorum,
+        early: true,
+        pendingCredit: () => consumer.pendingCredit,
+        onReattach: (sent: Promise<void>) => {
+          if (consumer.trial !== undefined) consumer.trial.reattachment = sent;
+        },
+        ...this.selector,
+      }),
+    );
   }
 
   onCancel(consumer: Consumer, reason: BrokerError): void {
