@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { SecureContext } from 'node:tls';
 import { openSocket } from './socket.js';
 
 export interface HttpAnswer {
@@ -27,8 +28,8 @@ export class Http1Connection {
     socket.on('close', () => this.#fail(new Error('the server closed the connection')));
   }
 
-  static async open(port: number, host?: string): Promise<Http1Connection> {
-    return new Http1Connection(await openSocket(port, host));
+  static async open(port: number, host?: string, tls?: SecureContext): Promise<Http1Connection> {
+    return new Http1Connection(await openSocket(port, host, tls));
   }
 
   /** Sends a whole request (head and body) and gives its answer. `request` must not change until then. */

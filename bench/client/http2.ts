@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { SecureContext } from 'node:tls';
 import { decodeHeaders, encodeHeaders } from './hpack.js';
 import { Inbox, openSocket, TurnWriter } from './socket.js';
 
@@ -37,6 +38,12 @@ export interface GrpcHandlers {
   readonly onEnd: (end: GrpcEnd) => void;
 }
 
+/** TLS, and the bearer token of every call. */
+export interface GrpcLogin {
+  readonly tls: SecureContext;
+  readonly token: string;
+}
+
 /** One open call. */
 export interface GrpcCall {
   /** Sends one message. `message` is copied. */
@@ -65,13 +72,15 @@ export class GrpcConnection {
   readonly #streams = new Map<number, Stream>();
   readonly #headerBlocks = new Map<string, Buffer>();
   readonly #authority: string;
+  readonly #token: string | undefined;
   #nextId = 1;
   #sendWindow = 65_535;
   #initialSendWindow = 65_535;
   #received = 0;
   #failure: string | undefined;
 
-  private constructor(socket: Socket, port: number) {
+  private constructor(socket: Socket, port: number, token: string | undefined) {
+    this.#token = token;
     this.#socket = socket;
     this.#authority = `127.0.0.1:${String(port)}`;
     this.#out = new TurnWriter(socket);
@@ -84,8 +93,8 @@ export class GrpcConnection {
     this.#out.write(windowUpdate(0, WINDOW_BYTES - 65_535));
   }
 
-  static async open(port: number, host?: string): Promise<GrpcConnection> {
-    return new GrpcConnection(await openSocket(port, host), port);
+  static async open(port: number, host?: string, login?: GrpcLogin): Promise<GrpcConnection> {
+    return new GrpcConnection(await openSocket(port, host, login?.tls), port, login?.token);
   }
 
   /** One request, one answer. Rejects with the status when it is not OK. */
@@ -149,11 +158,12 @@ export class GrpcConnection {
     if (block === undefined) {
       block = encodeHeaders([
         [':method', 'POST'],
-        [':scheme', 'http'],
+        [':scheme', this.#token === undefined ? 'http' : 'https'],
         [':path', path],
         [':authority', this.#authority],
         ['content-type', 'application/grpc'],
         ['te', 'trailers'],
+        ...(this.#token === undefined ? [] : [['authorization', `Bearer ${this.#token}`] as const]),
       ]);
       this.#headerBlocks.set(path, block);
     }

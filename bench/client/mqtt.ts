@@ -1,3 +1,4 @@
+import type { SecureContext } from 'node:tls';
 import { generate, type Packet } from 'mqtt-packet';
 import { Inbox, openSocket, TurnWriter } from './socket.js';
 
@@ -7,13 +8,17 @@ const FIRST_FAILURE = 0x80;
 /** Gets each packet's type, and where its bytes after the fixed header begin and end. */
 type OnPacket = (type: number, bytes: Buffer, at: number, end: number) => void;
 
+interface MqttOptions {
+  readonly clientId: string;
+  readonly clean: boolean;
+  readonly tls?: SecureContext;
+  readonly username?: string;
+  readonly password?: Buffer;
+}
+
 /** A minimal MQTT 3.1.1 client. */
-export async function connectMqtt(
-  port: number,
-  options: { readonly clientId: string; readonly clean: boolean },
-  onPacket?: OnPacket,
-) {
-  const socket = await openSocket(port);
+export async function connectMqtt(port: number, { tls, ...options }: MqttOptions, onPacket?: OnPacket) {
+  const socket = await openSocket(port, undefined, tls);
   const [inbox, writer] = [new Inbox(), new TurnWriter(socket)];
   let answer: (isGranted: boolean) => void = () => undefined;
   socket.on('error', () => undefined).on('close', () => answer(false));

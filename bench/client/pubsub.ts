@@ -1,5 +1,5 @@
 import { bodyText } from './body.js';
-import { GrpcConnection, type GrpcCall, type GrpcEnd } from './http2.js';
+import { GrpcConnection, type GrpcCall, type GrpcEnd, type GrpcLogin } from './http2.js';
 import { ProtoReader, ProtoWriter } from './proto.js';
 
 const PUBLISHER = '/google.pubsub.v1.Publisher';
@@ -31,12 +31,16 @@ export class PubSubConnection {
     this.grpc = grpc;
   }
 
-  static async open(port: number, host?: string): Promise<PubSubConnection> {
-    return new PubSubConnection(await GrpcConnection.open(port, host));
+  static async open(port: number, host?: string, login?: GrpcLogin): Promise<PubSubConnection> {
+    return new PubSubConnection(await GrpcConnection.open(port, host, login));
   }
 
   async createTopic(topic: string): Promise<void> {
     await this.grpc.unary(`${PUBLISHER}/CreateTopic`, new ProtoWriter().text(1, topic).finish());
+  }
+
+  async getTopic(topic: string): Promise<void> {
+    await this.grpc.unary(`${PUBLISHER}/GetTopic`, new ProtoWriter().text(1, topic).finish());
   }
 
   async deleteTopic(topic: string): Promise<void> {

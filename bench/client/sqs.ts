@@ -1,5 +1,6 @@
 import { isAscii } from 'node:buffer';
 import { hash } from 'node:crypto';
+import type { SecureContext } from 'node:tls';
 import { bodyText, writeSequence } from './body.js';
 import { Http1Connection } from './http1.js';
 import { RequestSigner, SIGNATURE_CHARS } from './sigv4.js';
@@ -51,8 +52,8 @@ export class SqsConnection {
     this.#host = `127.0.0.1:${String(port)}`;
   }
 
-  static async open(port: number, host?: string): Promise<SqsConnection> {
-    return new SqsConnection(await Http1Connection.open(port, host), port);
+  static async open(port: number, host?: string, tls?: SecureContext): Promise<SqsConnection> {
+    return new SqsConnection(await Http1Connection.open(port, host, tls), port);
   }
 
   /** Signs requests of an operation of SQS, and all of SNS. */

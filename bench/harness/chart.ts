@@ -1,3 +1,5 @@
+import { formatFactor } from './report.js';
+
 /** One bar. `advantage` is how many times better Polymq is, so a value below 1 is a loss. */
 export interface Bar {
   readonly label: string;
@@ -48,7 +50,7 @@ export function drawChart(bars: readonly Bar[]): string {
     const end = x(Math.log2(advantage));
     const isAhead = advantage >= 1;
     const factor = isAhead ? advantage : 1 / advantage;
-    const value = `${factor.toFixed(factor >= 10 ? 0 : factor >= 2 ? 1 : 2)}×`;
+    const value = `${formatFactor(factor)}×`;
     const size = `width="${Math.max(1, Math.abs(end - x(0)))}" height="${BAR_HEIGHT}"`;
     const titles = [
       ...(label === bars[at - 1]?.label ? [] : [text([16, y + 11], label, 'start')]),

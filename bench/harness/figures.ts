@@ -6,7 +6,7 @@ const SATURATED_CORES = 0.9;
 /** A note leaves out the threads that use less. */
 const BUSY_THREAD_CORES = 0.01;
 
-/** What a row can report about a phase. Less is better for all but the rate. */
+/** What a row can report about a phase. Less is better for all but the rates. */
 export const FIGURES = {
   rate: { title: 'rate', unit: 'msg/s', of: (phase: Phase) => phase.perSecond },
   cpu: {
@@ -18,6 +18,13 @@ export const FIGURES = {
     title: 'CPU time of the main thread',
     unit: 'µs',
     of: (phase: Phase) => ((phase.threadCores?.main ?? Number.NaN) / phase.perSecond) * 1e6,
+  },
+  /** The rate at which the busiest thread would fill a core, if a message cost every thread the same there. */
+  threadLimit: {
+    title: 'estimated rate with a core for each thread',
+    unit: 'msg/s',
+    of: ({ perSecond, threadCores }: Phase) =>
+      threadCores ? perSecond / Math.max(threadCores.main, ...threadCores.others) : Number.NaN,
   },
   p50: { title: 'p50 latency', unit: 'ms', of: (phase: Phase) => phase.latencyMs?.p50 ?? Number.NaN },
   p99: { title: 'p99 latency', unit: 'ms', of: (phase: Phase) => phase.latencyMs?.p99 ?? Number.NaN },

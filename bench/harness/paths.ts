@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -24,6 +25,11 @@ export function workFolder(name: string): string {
   const parent = join(REPOSITORY, '.cache', 'bench', 'work');
   mkdirSync(parent, { recursive: true });
   return mkdtempSync(join(parent, `${name}-`));
+}
+
+/** Syncs the file system of the work folders. Otherwise what a server has left unsynced would be written during the next server's turn. */
+export function syncWorkFolders(): void {
+  spawnSync('sync', ['--file-system', REPOSITORY]);
 }
 
 /** Path of a compiled module of the bench, beside this one. */

@@ -2,16 +2,15 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatted } from '../../scripts/formatted.js';
 import { describeChart, drawChart, type Bar } from './chart.js';
-import { headlineRowOf, headlineTable } from './headline.js';
+import { HEADLINE_ROWS, headlineRowOf, headlineTable } from './headline.js';
 import { REPOSITORY } from './paths.js';
 import {
   advantage,
   BASELINE,
+  formatAdvantage,
   formatCpu,
   formatNumber,
-  formatRatio,
   markdownTable,
-  ratio,
   readResults,
   standing,
   type Results,
@@ -31,6 +30,7 @@ const PEER_TITLES: Readonly<Record<string, string>> = {
   'kafka-sync': 'Kafka with sync',
   'own-amqp': 'Polymq’s AMQP 0-9-1',
   'own-sns': 'Polymq’s SNS',
+  'no-threads': 'No I/O threads',
   'one-node': 'One node',
   release: 'The last release',
   mosquitto: 'Mosquitto',
@@ -39,7 +39,8 @@ const PEER_TITLES: Readonly<Record<string, string>> = {
   'fauxqs-sqlite': 'fauxqs with SQLite',
 };
 
-const HEAD = ['Workload', 'Polymq', 'Peer', 'Its figure', 'Ratio', 'Ahead', 'Id'];
+const HEAD = ['Workload', 'Polymq', 'Peer', 'Its figure', 'Polymq is', 'Id'];
+const INTERVAL = 'the 95 % confidence interval';
 
 const isHeadlineRun = ({ command }: Results): boolean => command.includes('--headline');
 const isHeadlineRow = (row: Row): boolean => headlineRowOf(row) !== undefined;
@@ -48,7 +49,8 @@ const isHeadlineRow = (row: Row): boolean => headlineRowOf(row) !== undefined;
 export async function publish(files: readonly string[]): Promise<void> {
   const earlier = existsSync(PUBLISHED) ? (JSON.parse(readFileSync(PUBLISHED, 'utf8')) as Results[]) : [];
   const runs = files.map(readResults).reduce(merge, earlier);
-  const rows = headlineTable(runs.flatMap(({ table }) => table));
+  const all = runs.flatMap(({ table }) => table);
+  const rows = HEADLINE_ROWS.flatMap((wanted) => all.find((row) => headlineRowOf(row) === wanted) ?? []);
   await replaceResults('README.md', readmeTable(rows));
   await replaceResults('docs/performance.md', headlineSection(rows, keepRows(runs, isHeadlineRow)));
   await replaceResults(
@@ -59,7 +61,10 @@ export async function publish(files: readonly string[]): Promise<void> {
   writeFileSync(join(REPOSITORY, 'docs', CHART), drawChart(barsOf(rows)));
 }
 
-/** Adds a run. Only a complete headline run replaces the headline rows. Any other run replaces the other rows of its ids. */
+/**
+ * Adds a run. Only a complete headline run replaces the rows of the last one. Any other run replaces the other rows of its ids,
+ * which include a headline row that is newer than the last headline run.
+ */
 export function merge(earlier: readonly Results[], run: Results): Results[] {
   if (isHeadlineRun(run)) {
     const failed = headlineTable(run.table).find(({ ours }) => ours === undefined);
@@ -68,9 +73,11 @@ export function merge(earlier: readonly Results[], run: Results): Results[] {
   }
   const added = withoutBaseline(run);
   const ids = new Set(added.table.map(({ id }) => id));
+  const inHeadlineRun = new Set(earlier.find(isHeadlineRun)?.table.map(headlineRowOf));
+  const stays = (row: Row): boolean => isHeadlineRow(row) && inHeadlineRun.has(headlineRowOf(row));
   return [
-    ...keepRows(earlier, (row) => isHeadlineRow(row) || !ids.has(row.id)),
-    ...keepRows([added], (row) => !isHeadlineRow(row)),
+    ...keepRows(earlier, (row) => stays(row) || !ids.has(row.id)),
+    ...keepRows([added], (row) => !stays(row)),
   ];
 }
 
@@ -90,20 +97,22 @@ async function replaceResults(path: string, text: string): Promise<void> {
   await writeFormatted(file, `${page.slice(0, begin)}${BEGIN}\n\n${text}\n\n${page.slice(end)}`);
 }
 
-function readmeTable(rows: readonly Row[]): string {
+/** The README leaves the ids, and the CPU times beside the rates, to the performance page. */
+export function readmeTable(rows: readonly Row[]): string {
   const shown = (cells: readonly string[]): string[] => cells.filter((_, at) => HEAD[at] !== 'Id');
   const lines = rows.flatMap((row) => {
     const measure = headlineRowOf(row)?.readme;
-    return measure === undefined ? [] : [shown(cellsOf({ ...row, measure }))];
+    return measure === undefined ? [] : [shown(cellsOf({ ...row, measure, cpuMicros: undefined }))];
   });
-  return [markdownTable(shown(HEAD), lines), ...legendOf(rows)].join('\n\n');
+  return [
+    markdownTable(shown(HEAD), lines),
+    `Better is a higher rate or less time. In brackets is ${INTERVAL}.`,
+  ].join('\n\n');
 }
 
 function legendOf(rows: readonly Row[]): string[] {
   const showsCpu = rows.some((row) => formatCpu(row, 'ours') !== '');
-  return showsCpu
-    ? ['In brackets are the server’s CPU time for each message, and the ratio’s 95 % confidence interval.']
-    : [];
+  return showsCpu ? [`In brackets are the server’s CPU time for each message, and ${INTERVAL}.`] : [];
 }
 
 function headlineSection(rows: readonly Row[], runs: readonly Results[]): string {
@@ -136,24 +145,39 @@ export function section(runs: readonly Results[]): string {
   ].join('\n\n');
 }
 
-/** A comparison with another build guards against regressions, and tells readers nothing about this one. */
+/** A comparison with another build guards against regressions, and tells readers nothing about this one. A figure without a peer stays. */
 function withoutBaseline(run: Results): Results {
+  const hasPeer = ({ id, measure }: Row): boolean =>
+    run.table.some((one) => one.id === id && one.measure === measure && one.against !== BASELINE);
+  const alone = (row: Row): Row => ({
+    ...row,
+    against: '',
+    other: undefined,
+    interval: undefined,
+    target: undefined,
+    cpuMicros: row.cpuMicros && { ...row.cpuMicros, other: undefined },
+  });
   return {
     ...run,
     command: run.command.replace(/ --baseline \S+/, ''),
     versions: Object.fromEntries(Object.entries(run.versions).filter(([name]) => name !== BASELINE)),
-    table: run.table.filter(({ against }) => against !== BASELINE),
+    table: run.table.flatMap((row) => (row.against !== BASELINE ? row : hasPeer(row) ? [] : alone(row))),
   };
 }
 
-/** Real clients come first, because their figures are the ones that an application sees. */
+/** The figures that an application sees come first. */
 function groupsOf(runs: readonly Results[]): { title: string; rows: Row[] }[] {
   const rows = runs.flatMap(({ table }) => table);
   const isReal = ({ id }: Row): boolean => /^(real|kafka)-/.test(id);
   const isCluster = ({ id }: Row): boolean => id.startsWith('cluster-');
+  const isProduction = ({ id }: Row): boolean => id.startsWith('production-');
   return [
+    { title: 'In the shape of production', rows: rows.filter(isProduction) },
     { title: 'With real clients', rows: rows.filter(isReal) },
-    { title: 'With minimal clients', rows: rows.filter((row) => !isReal(row) && !isCluster(row)) },
+    {
+      title: 'With minimal clients',
+      rows: rows.filter((row) => !isReal(row) && !isCluster(row) && !isProduction(row)),
+    },
     { title: 'In a cluster', rows: rows.filter(isCluster) },
   ].filter((group) => group.rows.length > 0);
 }
@@ -161,17 +185,11 @@ function groupsOf(runs: readonly Results[]): { title: string; rows: Row[] }[] {
 function cellsOf(row: Row): string[] {
   const figure = (value: number | undefined): string =>
     Number.isFinite(value) ? `${formatNumber(value)} ${row.unit}` : 'not measured';
-  const comparison = [
-    peerOf(row),
-    figure(row.other) + formatCpu(row, 'other'),
-    ratio(row) === undefined ? '–' : formatRatio(row),
-  ];
-  const winners = { ahead: 'Polymq', behind: `**${peerOf(row)}**`, level: 'level', unknown: 'one sample' };
+  const comparison = [peerOf(row), figure(row.other) + formatCpu(row, 'other'), formatAdvantage(row)];
   return [
     row.measure,
     figure(row.ours) + formatCpu(row, 'ours'),
     ...(row.against === '' ? ['–', '–', '–'] : comparison),
-    ratio(row) === undefined ? '–' : winners[standing(row) ?? 'unknown'],
     `\`${row.id}\``,
   ];
 }

@@ -63,8 +63,11 @@ export function ratio(row: Row): number | undefined {
 export function advantage(row: Row): number | undefined {
   const value = ratio(row);
   if (row.against === '' || value === undefined || value === 0) return undefined;
-  const isCost = ['µs', 'ms', 's', 'MiB'].includes(row.unit) || row.target?.kind === 'at-most';
-  return (row.lowerIsBetter ?? isCost) ? 1 / value : value;
+  return isLowerBetter(row) ? 1 / value : value;
+}
+
+function isLowerBetter({ lowerIsBetter, unit, target }: Row): boolean {
+  return lowerIsBetter ?? (['µs', 'ms', 's', 'MiB'].includes(unit) || target?.kind === 'at-most');
 }
 
 /** Undefined without a confidence interval, because a single sample cannot tell. */
@@ -182,6 +185,29 @@ export function reasonOf(error: unknown): string {
 export function formatRatio(row: Row): string {
   const interval = row.interval === undefined ? '' : ` (${row.interval.map(formatNumber).join('–')})`;
   return formatNumber(ratio(row)) + interval;
+}
+
+/** How many times better or worse Polymq is, with the confidence interval. The words mean the same for a rate and for a cost. */
+export function formatAdvantage(row: Row): string {
+  const lead = advantage(row);
+  if (lead === undefined) return '–';
+  const factorOf = (value: number): number => Math.max(value, 1 / value);
+  const inWords = (value: number): string =>
+    `${formatFactor(factorOf(value))}× ${value < 1 ? 'worse' : 'better'}`;
+  if (row.interval === undefined) return `${inWords(lead)} (one sample)`;
+  const ends = row.interval.map((end) => (isLowerBetter(row) ? 1 / end : end)).sort((a, b) => a - b);
+  if (standing(row) === 'level') return `level (${ends.map(inWords).join(' to ')})`;
+  const range = ends
+    .map(factorOf)
+    .sort((a, b) => a - b)
+    .map(formatFactor)
+    .join('–');
+  return `${lead < 1 ? `**${inWords(lead)}**` : inWords(lead)} (${range})`;
+}
+
+/** A factor of 1 or more. */
+export function formatFactor(factor: number): string {
+  return factor.toFixed(factor >= 10 ? 0 : factor >= 2 ? 1 : 2);
 }
 
 /** What follows a rate in its cell. It is empty if the CPU time was not measured. */

@@ -1,26 +1,49 @@
+import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import kafkajs, { type Admin, type Kafka } from 'kafkajs';
 import { recordPackageVersion } from '../harness/versions.js';
+import { USER } from '../production/shape.js';
+import { certificateFiles } from '../server/certificate.js';
+import type { Server } from '../server/server.js';
 
 /** A server that is starting is asked again at once, for a minute. A growing pause would count as its start time. */
 const RETRY = { initialRetryTime: 20, maxRetryTime: 20, factor: 0, multiplier: 1, retries: 3000 };
 const FIRST_RECORD_MS_MAX = 60_000;
 const FETCH_WAIT_MS = 100;
 
-function clientOf(port: number): Kafka {
-  recordPackageVersion('kafkajs');
-  const brokers = [`127.0.0.1:${String(port)}`];
-  return new kafkajs.Kafka({ brokers, retry: RETRY, logLevel: kafkajs.logLevel.NOTHING });
+/** A plain port, or a port with TLS on which the benchmark's user logs in. */
+export type KafkaPort = number | { readonly secured: number };
+
+export function kafkaPortOf({ ports }: Server): KafkaPort {
+  return ports['kafka'] ?? { secured: ports['kafka-tls'] ?? 0 };
 }
 
-async function withAdmin<T>(port: number, work: (admin: Admin) => Promise<T>): Promise<T> {
+export function addressOf(port: KafkaPort): string {
+  return `127.0.0.1:${String(typeof port === 'number' ? port : port.secured)}`;
+}
+
+function clientOf(port: KafkaPort): Kafka {
+  recordPackageVersion('kafkajs');
+  const login = typeof port !== 'number' && {
+    ssl: { ca: readFileSync(certificateFiles().authority) },
+    sasl: { mechanism: 'plain', username: USER.name, password: USER.password } as const,
+  };
+  return new kafkajs.Kafka({
+    brokers: [addressOf(port)],
+    retry: RETRY,
+    logLevel: kafkajs.logLevel.NOTHING,
+    ...login,
+  });
+}
+
+async function withAdmin<T>(port: KafkaPort, work: (admin: Admin) => Promise<T>): Promise<T> {
   const admin = clientOf(port).admin();
   await admin.connect();
   return work(admin).finally(() => admin.disconnect());
 }
 
 export async function createTopic(
-  port: number,
+  port: KafkaPort,
   topic: string,
   numPartitions: number,
   settings: Readonly<Record<string, string>> = {},
@@ -35,12 +58,27 @@ export async function createTopic(
   }
 }
 
-export async function deleteTopic(port: number, topic: string): Promise<void> {
+export async function deleteTopic(port: KafkaPort, topic: string): Promise<void> {
   await withAdmin(port, (admin) => admin.deleteTopics({ topics: [topic] }));
 }
 
+/** Gives a user every right to the topics and groups that begin with `prefix`. */
+export async function allowPrefix(port: number, user: string, prefix: string): Promise<void> {
+  const { AclResourceTypes, ResourcePatternTypes, AclOperationTypes, AclPermissionTypes } = kafkajs;
+  const acl = [AclResourceTypes.TOPIC, AclResourceTypes.GROUP].map((resourceType) => ({
+    resourceType,
+    resourceName: prefix,
+    resourcePatternType: ResourcePatternTypes.PREFIXED,
+    principal: `User:${user}`,
+    host: '*',
+    operation: AclOperationTypes.ALL,
+    permissionType: AclPermissionTypes.ALLOW,
+  }));
+  await withAdmin(port, (admin) => admin.createAcls({ acl }));
+}
+
 /** The number of records in all partitions of a topic. */
-export async function storedRecords(port: number, topic: string): Promise<number> {
+export async function storedRecords(port: KafkaPort, topic: string): Promise<number> {
   const partitions = await withAdmin(port, (admin) => admin.fetchTopicOffsets(topic));
   return partitions.reduce((sum, { low, high }) => sum + Number(high) - Number(low), 0);
 }

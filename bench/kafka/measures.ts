@@ -12,7 +12,7 @@ import { kafka, kafkaLaunch } from '../server/kafka.js';
 import { KAFKA_SETTINGS, polymqKafka, polymqLaunch, SERVE_ALL } from '../server/polymq.js';
 import { launch, type Contender } from '../server/server.js';
 import { firstRecordConsumedAt } from './light-client.js';
-import { measureRates, PLAIN, SMALL_LZ4 } from './rates.js';
+import { measureRates, PLAIN, SMALL_LZ4, WITH_TLS } from './rates.js';
 import { measureShareGroup } from './share.js';
 import { produce, withTools } from './tools.js';
 import { idleFetchMs } from './idle-consumer.js';
@@ -23,6 +23,7 @@ const STORED = { records: 10_000_000, recordBytes: 100, compression: 'none' } as
 /** Comparisons with Apache Kafka. */
 export const KAFKA_MEASURES: readonly RealMeasure[] = [
   { id: 'kafka-rates', slow: true, run: (id, options) => measureRates(id, PLAIN, options) },
+  { id: 'kafka-tls', slow: true, run: (id, options) => measureRates(id, WITH_TLS, options) },
   { id: 'kafka-lz4', slow: true, run: (id, options) => measureRates(id, SMALL_LZ4, options) },
   { id: 'kafka-share', slow: true, run: measureShareGroup },
   { id: 'kafka-start', slow: true, run: measureFirstRecord },

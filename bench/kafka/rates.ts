@@ -1,16 +1,17 @@
-import { spawnSync } from 'node:child_process';
 import { BODY_BYTES } from '../client/body.js';
 import type { Column } from '../harness/comparison.js';
 import { compareServers, contendersOf, wanted } from '../harness/contenders.js';
 import { FIGURES } from '../harness/figures.js';
 import type { BenchOptions } from '../harness/options.js';
-import { REPOSITORY } from '../harness/paths.js';
+import { syncWorkFolders } from '../harness/paths.js';
 import type { Measurement } from '../harness/report.js';
 import type { Run } from '../load/job.js';
-import { kafka } from '../server/kafka.js';
+import { securedPolymq } from '../production/polymq.js';
+import { PREFIX, USER } from '../production/shape.js';
+import { kafka, securedKafka } from '../server/kafka.js';
 import { polymqKafka } from '../server/polymq.js';
 import type { Contender, Server } from '../server/server.js';
-import { deleteTopic } from './light-client.js';
+import { deleteTopic, kafkaPortOf } from './light-client.js';
 import { consume, produce, WARM_UP_SECONDS, withTools, type Load } from './tools.js';
 
 const kafkaSync: Contender = { ...kafka, name: 'kafka-sync' };
@@ -18,9 +19,11 @@ const kafkaSync: Contender = { ...kafka, name: 'kafka-sync' };
 export interface Workload {
   readonly title: string;
   readonly load: Load;
+  /** Default: both without TLS or logins. */
+  readonly servers?: readonly [ours: Contender, peer: Contender];
   /** The targets for Polymq's rates divided by Kafka's. */
-  readonly producedAtLeast: number;
-  readonly consumedAtLeast: number;
+  readonly producedAtLeast?: number;
+  readonly consumedAtLeast?: number;
   /** A further comparison, with a topic that Kafka syncs after every batch. It is slow, and so has fewer records. */
   readonly synced?: { readonly records: number; readonly producedAtLeast: number };
 }
@@ -33,6 +36,13 @@ export const PLAIN: Workload = {
   synced: { records: 50_000, producedAtLeast: 3 },
 };
 
+/** With TLS, Kafka cannot send its files straight from the page cache. */
+export const WITH_TLS: Workload = {
+  title: '1 KiB with TLS',
+  load: PLAIN.load,
+  servers: [securedPolymq('polymq', 0, false), securedKafka(USER, PREFIX)],
+};
+
 export const SMALL_LZ4: Workload = {
   title: '100 bytes with lz4',
   load: { records: 2_000_000, recordBytes: 100, compression: 'lz4' },
@@ -43,7 +53,8 @@ export const SMALL_LZ4: Workload = {
 /** Compares the rates of Kafka's own tools, and the CPU time that the servers need. */
 export function measureRates(id: string, workload: Workload, options: BenchOptions): Promise<Measurement> {
   const { title, synced, producedAtLeast, consumedAtLeast } = workload;
-  const contenders = contendersOf(polymqKafka, [kafka], options);
+  const [ours, peer] = workload.servers ?? [polymqKafka, kafka];
+  const contenders = contendersOf(ours, [peer], options);
   if (synced !== undefined && wanted(kafka, options) && !options.headline) contenders.push(kafkaSync);
   const columnsOf = (tool: string, phase: number, against: Column['against']): Column[] => {
     const measure = `Kafka's ${tool}, ${title}`;
@@ -65,12 +76,11 @@ export function measureRates(id: string, workload: Workload, options: BenchOptio
   let turns = 0;
   return withTools((tools) => {
     const takeTurn = async (server: Server, contender: Contender): Promise<Run> => {
-      const topic = `turn-${String(turns++)}`;
+      const topic = `${PREFIX}turn-${String(turns++)}`;
       const produced = await produce(tools, server, topic, loadOf(contender));
       const consumed = await consume(tools, server, topic, loadOf(contender));
-      await deleteTopic(server.ports['kafka'] ?? 0, topic);
-      // Otherwise what Kafka has left unsynced would be written during the next server's turn.
-      spawnSync('sync', ['--file-system', REPOSITORY]);
+      await deleteTopic(kafkaPortOf(server), topic);
+      syncWorkFolders();
       return { phases: [produced, consumed] };
     };
     return compareServers(

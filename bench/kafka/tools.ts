@@ -1,10 +1,14 @@
+import { writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { javaTools, withClient, type ClientProcess } from '../harness/client-process.js';
 import { processSeconds } from '../harness/cpu.js';
 import { GENERATOR_CORE } from '../harness/process.js';
 import { phaseBetween, readUsage, type Phase } from '../load/job.js';
-import { kafkaFlags } from '../server/kafka.js';
+import { USER } from '../production/shape.js';
+import { certificateFiles } from '../server/certificate.js';
+import { kafkaFlags, PLAIN_LOGIN } from '../server/kafka.js';
 import type { Server } from '../server/server.js';
-import { createTopic, storedRecords } from './light-client.js';
+import { addressOf, createTopic, kafkaPortOf, storedRecords } from './light-client.js';
 import { consumedPerSecond, producedPerSecond } from './tools-output.js';
 
 /** For each server. The JVM of Kafka's tools compiles on the core that it runs on. */
@@ -35,7 +39,7 @@ export async function produce(
   load: Load,
 ): Promise<Phase> {
   const { records, recordBytes, compression, partitions = PARTITIONS, topicSettings } = load;
-  const port = server.ports['kafka'] ?? 0;
+  const port = kafkaPortOf(server);
   await createTopic(port, topic, partitions, topicSettings);
   const { output, whole } = await runTool(tools, server, records, [
     'ProducerPerformance',
@@ -90,15 +94,32 @@ async function runTool(
   records: number,
   [tool, ...flags]: readonly string[],
 ) {
+  const port = kafkaPortOf(server);
   const command = [
     `org.apache.kafka.tools.${tool!}`,
-    ...['--bootstrap-server', `127.0.0.1:${String(server.ports['kafka'])}`],
+    ...['--bootstrap-server', addressOf(port)],
+    ...(typeof port === 'number' ? [] : ['--command-config', writeLoginSettings()]),
     ...['--num-records', String(records), ...flags],
   ];
   const before = readUsage([server.pid], processSeconds(tools.pid));
   const output = (await tools.ask(command.join('\t'))).join('\n');
   const whole = phaseBetween(tool!, records, before, readUsage([server.pid], processSeconds(tools.pid)));
   return { output, whole };
+}
+
+/** Returns the path of the file, which is deleted with the certificate. */
+function writeLoginSettings(): string {
+  const { authority } = certificateFiles();
+  const file = join(dirname(authority), 'kafka-client.properties');
+  const lines = [
+    'security.protocol=SASL_SSL',
+    'ssl.truststore.type=PEM',
+    `ssl.truststore.location=${authority}`,
+    'sasl.mechanism=PLAIN',
+    `sasl.jaas.config=${PLAIN_LOGIN} required username="${USER.name}" password="${USER.password}";`,
+  ];
+  writeFileSync(file, lines.join('\n'));
+  return file;
 }
 
 /** The tools leave their own start out of the rate. The server's CPU time for each record stays that of the whole run. */

@@ -1,6 +1,6 @@
 import { Ledger, type LedgerCounts } from '../client/ledger.js';
 import { percentile } from '../harness/stats.js';
-import { paced, waitUntil } from '../load/job.js';
+import { paced, sleep, waitUntil } from '../load/job.js';
 import {
   FIXED_RATE,
   PREFIX,
@@ -9,24 +9,38 @@ import {
   type Endpoint,
   type Protocol,
   type Publisher,
+  type Receiver,
 } from './shape.js';
 
 export const NAMES: readonly string[] = Array.from({ length: QUEUES }, (_, at) => `${PREFIX}${String(at)}`);
 
 /** The smallest listen backlog of all servers, Kafka's. More would measure the kernel's pause before it repeats a SYN. */
 const LOGINS_AT_ONCE = 50;
-const DRAIN_SECONDS_MAX = 30;
 
 /** The publishers and consumers of one server. */
 export class Fleet {
   #ledger = new Ledger(true);
   readonly #publishers: Publisher[] = [];
   readonly #consumers: Connection[] = [];
+  #acknowledging = 0;
   #failure: Error | undefined;
+  readonly #drainSecondsMax: number;
+
+  /** A message that has not arrived this long after the last send is lost. */
+  constructor(drainSecondsMax: number) {
+    this.#drainSecondsMax = drainSecondsMax;
+  }
 
   /** Resolves when every client is logged in and ready. */
   async connect(protocol: Protocol, endpoint: Endpoint): Promise<void> {
-    const receiver = { receive: (sequence: number) => this.#ledger.receive(sequence), fail: this.#fail };
+    const receiver: Receiver = {
+      receive: (sequence) => this.#ledger.receive(sequence),
+      acknowledging: () => {
+        this.#acknowledging++;
+        return () => this.#acknowledging--;
+      },
+      fail: this.#fail,
+    };
     const waiting = NAMES.values();
     const connectNext = async (): Promise<void> => {
       for (const name of waiting) {
@@ -45,8 +59,9 @@ export class Fleet {
       do await this.#publish(publisher, this.#ledger.send());
       while (performance.now() < end);
     };
-    const sending = Promise.all(this.#publishers.map(keepSending)).catch(this.#fail);
-    await Promise.race([sending, new Promise((resolve) => setTimeout(resolve, seconds * 1000))]);
+    // The publishers are not awaited, because a confirm may never come.
+    Promise.all(this.#publishers.map(keepSending)).catch(this.#fail);
+    await sleep(seconds * 1000);
     await this.#drain();
     return this.#ledger.sent - before;
   }
@@ -76,21 +91,19 @@ export class Fleet {
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.#takeClients().map((client) => client.close()));
+    await Promise.all(
+      [...this.#publishers.splice(0), ...this.#consumers.splice(0)].map(async (client) => client.close()),
+    );
   }
 
   /** Frees the connections after a failure, which has been reported. */
   abandon(): void {
-    for (const client of this.#takeClients()) client.close().catch(this.#fail);
+    this.close().catch(this.#fail);
   }
 
   readonly #fail = (error: unknown): void => {
     this.#failure ??= error instanceof Error ? error : new Error(String(error));
   };
-
-  #takeClients(): Connection[] {
-    return [...this.#publishers.splice(0), ...this.#consumers.splice(0)];
-  }
 
   async #publish(publisher: Publisher, sequence: number): Promise<void> {
     await publisher.publish(sequence);
@@ -99,8 +112,9 @@ export class Fleet {
 
   async #drain(): Promise<void> {
     const ledger = this.#ledger;
-    const isDone = (): boolean => ledger.complete && ledger.confirmed === ledger.sent;
-    await waitUntil(() => this.#failure !== undefined || isDone(), DRAIN_SECONDS_MAX);
+    const isDone = (): boolean =>
+      ledger.complete && ledger.confirmed === ledger.sent && this.#acknowledging === 0;
+    await waitUntil(() => this.#failure !== undefined || isDone(), this.#drainSecondsMax);
     if (this.#failure !== undefined) throw this.#failure;
     if (isDone()) return;
     const { sent, confirmed, lost } = ledger.counts();

@@ -4,14 +4,14 @@ import { FIGURES } from '../harness/figures.js';
 import type { BenchOptions } from '../harness/options.js';
 import { BASELINE, type Measurement } from '../harness/report.js';
 import type { RealMeasure } from '../real/measures.js';
+import { securedKafka } from '../server/kafka.js';
+import { securedMosquitto } from '../server/mosquitto.js';
 import { securedRabbitmq } from '../server/rabbitmq.js';
 import type { Contender } from '../server/server.js';
-import { securedPolymq } from './polymq.js';
-import { FIXED_RATE, PREFIX, USER } from './shape.js';
+import { describeThreads, securedPolymq, WITH_THREADS, WITHOUT_THREADS } from './polymq.js';
+import { FIXED_RATE, MQTT_ROOT, PREFIX, USER } from './shape.js';
+import { measureThreadShares } from './thread-shares.js';
 import { compareInShape, PHASES, type Shape } from './turns.js';
-
-const WITHOUT_THREADS = 'no-threads';
-const WITH_THREADS = 'io-threads';
 
 interface Workload extends Pick<Shape, 'protocol' | 'listener'> {
   readonly title: string;
@@ -21,6 +21,10 @@ interface Workload extends Pick<Shape, 'protocol' | 'listener'> {
 
 const WORKLOADS: readonly Workload[] = [
   { protocol: 'amqp', title: 'AMQP', listener: 'amqps', peer: securedRabbitmq(USER, PREFIX) },
+  { protocol: 'sqs', title: 'SQS', listener: 'aws' },
+  { protocol: 'pubsub', title: 'Pub/Sub', listener: 'gcp' },
+  { protocol: 'kafka', title: 'Kafka', listener: 'kafka-tls', peer: securedKafka(USER, PREFIX) },
+  { protocol: 'mqtt', title: 'MQTT', listener: 'mqtts', peer: securedMosquitto(USER, MQTT_ROOT) },
 ];
 
 interface Shown extends Pick<Column, 'figure' | 'phase'> {
@@ -35,17 +39,21 @@ const TRAFFIC: readonly Shown[] = [
   { figure: 'p99', phase: PHASES.fixedRate, title: `p99 latency at ${String(FIXED_RATE)} msg/s` },
   { figure: 'memory', phase: PHASES.fullRate },
 ];
+const ESTIMATE: Shown = { figure: 'threadLimit', phase: PHASES.fullRate };
 const LOGINS: readonly Shown[] = [
   { figure: 'time', phase: 0, title: 'time to let all clients in' },
   { figure: 'cpu', phase: 0, title: 'server CPU time of a login' },
 ];
 
 /** Rows with TLS, logins and 1,000 connections. */
-export const PRODUCTION_MEASURES: readonly RealMeasure[] = WORKLOADS.map((workload) => ({
-  id: `production-${workload.protocol}`,
-  slow: true,
-  run: (id, options) => measureWorkload(id, workload, options),
-}));
+export const PRODUCTION_MEASURES: readonly RealMeasure[] = [
+  ...WORKLOADS.map((workload): RealMeasure => ({
+    id: `production-${workload.protocol}`,
+    slow: true,
+    run: (id, options) => measureWorkload(id, workload, options),
+  })),
+  { id: 'production-threads', slow: true, run: measureThreadShares },
+];
 
 function measureWorkload(id: string, workload: Workload, options: BenchOptions): Promise<Measurement> {
   const { peer } = workload;
@@ -53,31 +61,34 @@ function measureWorkload(id: string, workload: Workload, options: BenchOptions):
   const isProfiled = options.profile !== undefined;
   const contenders = contendersOf(securedPolymq(WITHOUT_THREADS, 0, isProfiled), peer ? [peer] : [], options);
   if (ioThreads > 0) contenders.push(securedPolymq(WITH_THREADS, ioThreads, isProfiled));
-  const columns = columnsOf(TRAFFIC, workload, ioThreads);
-  const loginColumns = columnsOf(LOGINS, workload, ioThreads);
+  const columns = [
+    ...ownColumns(TRAFFIC, workload),
+    ...threadColumns([...TRAFFIC, ESTIMATE], workload, ioThreads),
+  ];
+  const loginColumns = [...ownColumns(LOGINS, workload), ...threadColumns(LOGINS, workload, ioThreads)];
   return compareInShape({ ...workload, id, columns, loginColumns, contenders }, options);
 }
 
-function columnsOf(shown: readonly Shown[], { title, peer }: Workload, ioThreads: number): Column[] {
-  const subject = `${title} with TLS, 1,000 clients`;
-  const columnOf = (prefix: string, { figure, phase, title = FIGURES[figure].title }: Shown) => ({
-    measure: `${prefix}, ${title}`,
-    figure,
-    phase,
-  });
-  const withoutThreads = shown.map((one) => ({
-    ...columnOf(subject, one),
+function ownColumns(shown: readonly Shown[], { title, peer }: Workload): Column[] {
+  return shown.map((one) => ({
+    ...columnOf(`${title} with TLS, 1,000 clients`, one),
     // A peer has no main thread.
     against: peer && one.figure !== 'mainCpu' ? { [peer.name]: undefined } : {},
   }));
-  const withThreads = shown.map((one) => ({
-    ...columnOf(`${subject}, ${describeThreads(ioThreads)}`, one),
+}
+
+function threadColumns(shown: readonly Shown[], { title }: Workload, ioThreads: number): Column[] {
+  if (ioThreads === 0) return [];
+  return shown.map((one) => ({
+    ...columnOf(`${title} with TLS, 1,000 clients, ${describeThreads(ioThreads)}`, one),
     ours: WITH_THREADS,
     against: { [WITHOUT_THREADS]: undefined, [BASELINE]: undefined },
   }));
-  return ioThreads > 0 ? [...withoutThreads, ...withThreads] : withoutThreads;
 }
 
-function describeThreads(count: number): string {
-  return count === 1 ? '1 I/O thread' : `${String(count)} I/O threads`;
+function columnOf(
+  subject: string,
+  { figure, phase, title = FIGURES[figure].title }: Shown,
+): Omit<Column, 'against'> {
+  return { measure: `${subject}, ${title}`, figure, phase };
 }

@@ -2,16 +2,24 @@ import { productMain } from '../harness/paths.js';
 import { certificateFiles } from '../server/certificate.js';
 import { KAFKA_SETTINGS, polymq, polymqLaunch, SERVE_ALL } from '../server/polymq.js';
 import { launch, type Contender } from '../server/server.js';
-import { CLIENTS, PREFIX, USER } from './shape.js';
+import { CLIENTS, MQTT_ROOT, PREFIX, USER } from './shape.js';
+
+/** The names of the two servers that are compared with each other. */
+export const WITHOUT_THREADS = 'no-threads';
+export const WITH_THREADS = 'io-threads';
 
 const CHANNELS = ['amqp.default.', 'sqs.', 'gcp.', 'gcp.sub.', 'kafka.', 'kafka.~group.'].map(
   (kind) => `${kind}${PREFIX}*`,
 );
-const RIGHTS = [...CHANNELS, `mqtt.${PREFIX}topics/#`];
+const RIGHTS = [...CHANNELS, `mqtt.${MQTT_ROOT}/#`];
 /** The default is exactly the number of clients, which leaves no room for the last turn's connections while they close. */
 const CONNECTIONS_MAX = String(2 * CLIENTS);
 /** These flags make V8 write the names of its compiled functions to /tmp/perf-PID.map. */
 const PERF_FLAGS = '--perf-basic-prof --interpreted-frames-native-stack';
+
+export function describeThreads(count: number): string {
+  return count === 1 ? '1 I/O thread' : `${String(count)} I/O threads`;
+}
 
 /** Polymq with the guards of `polymq secure`, and a user who is no administrator. */
 export function securedPolymq(name: string, ioThreads: number, isProfiled: boolean): Contender {

@@ -6,7 +6,7 @@ import type { Column } from '../harness/comparison.js';
 import { compareServers } from '../harness/contenders.js';
 import { withPeakMemory } from '../harness/cpu.js';
 import type { BenchOptions } from '../harness/options.js';
-import { benchModule, PRODUCT_FLAGS } from '../harness/paths.js';
+import { benchModule, PRODUCT_FLAGS, syncWorkFolders } from '../harness/paths.js';
 import { Child, GENERATOR_CORE } from '../harness/process.js';
 import type { Measurement } from '../harness/report.js';
 import type { Phase, Run } from '../load/job.js';
@@ -18,7 +18,7 @@ import type { Answers, ProtocolName, Step } from './worker.js';
 export const PHASES = { fullRate: 0, fixedRate: 1 } as const;
 
 /** Each message has its own calls, so Node.js needs longer than usual to compile them. */
-const WARM_UP_SECONDS = 8;
+export const WARM_UP_SECONDS = 6;
 /** One message from each publisher. */
 const FIXED_RATE_SECONDS = 1;
 /** perf needs seconds to start, so it waits for a command and reports when it records. */
@@ -42,19 +42,16 @@ type Ask = <Name extends keyof Answers>(name: Name, seconds?: number) => Promise
  */
 export function compareInShape(shape: Shape, options: BenchOptions): Promise<Measurement> {
   const { id, columns, contenders, loginColumns } = shape;
-  const worker = {
-    command: process.execPath,
-    args: [...PRODUCT_FLAGS, benchModule('production/worker.js')],
-    core: GENERATOR_CORE,
-  };
   const connected = new Set<Server>();
-  return withClient(worker, (client) => {
-    const takeTurn = async (server: Server, { name }: Contender): Promise<Run> => {
+  return withWorker((client) => {
+    const takeTurn = async (server: Server, { name, warmUpSeconds = 0 }: Contender): Promise<Run> => {
       const ask = askerOf(client, shape, server);
       if (!connected.has(server)) {
         await ask('create');
         await ask('connect');
         connected.add(server);
+        // The first turn is not timed. Connecting takes most of the usual warm-up, so this one begins here.
+        await ask('fullRate', Math.max(warmUpSeconds, WARM_UP_SECONDS));
       }
       const send = async (): Promise<Phase> => {
         const { result, peakMiB } = await withPeakMemory([server.pid], () =>
@@ -65,6 +62,7 @@ export function compareInShape(shape: Shape, options: BenchOptions): Promise<Mea
       const fullRate = await (options.profile === undefined
         ? send()
         : withPerf(server.pid, options.profile, `${id}-${name}.data`, send));
+      syncWorkFolders();
       const fixedRate = await ask('fixedRate', FIXED_RATE_SECONDS);
       return { phases: [fullRate, fixedRate], counts: await ask('endTurn'), drained: true };
     };
@@ -81,7 +79,7 @@ export function compareInShape(shape: Shape, options: BenchOptions): Promise<Mea
         id,
         columns,
         contenders,
-        clientWarmUpSeconds: WARM_UP_SECONDS,
+        clientWarmUpSeconds: 0,
         takeTurn,
         ...(afterwards && { afterwards }),
       },
@@ -90,7 +88,17 @@ export function compareInShape(shape: Shape, options: BenchOptions): Promise<Mea
   });
 }
 
-function askerOf(client: ClientProcess, { protocol, listener }: Shape, { pid, ports }: Server): Ask {
+export function withWorker<T>(work: (client: ClientProcess) => Promise<T>): Promise<T> {
+  const args = [...PRODUCT_FLAGS, benchModule('production/worker.js')];
+  return withClient({ command: process.execPath, args, core: GENERATOR_CORE }, work);
+}
+
+/** Returns a function that runs a step of the worker against one server. */
+export function askerOf(
+  client: ClientProcess,
+  { protocol, listener }: Pick<Shape, 'protocol' | 'listener'>,
+  { pid, ports }: Server,
+): Ask {
   const port = ports[listener];
   if (port === undefined) throw new Error(`no ${listener} port among ${JSON.stringify(ports)}`);
   const authorityFile = certificateFiles().authority;

@@ -8,9 +8,14 @@ import { cpuByThread } from '../harness/cpu.js';
 import { phase, type Phase } from '../load/job.js';
 import { Fleet, NAMES } from './fleet.js';
 import { amqp } from './protocols/amqp.js';
+import { kafka } from './protocols/kafka.js';
+import { mqtt } from './protocols/mqtt.js';
+import { pubsub } from './protocols/pubsub.js';
+import { sqs } from './protocols/sqs.js';
 import { CLIENTS, type Endpoint } from './shape.js';
 
-const PROTOCOLS = { amqp };
+const DRAIN_SECONDS_MAX = 30;
+const PROTOCOLS = { amqp, kafka, mqtt, pubsub, sqs };
 
 export type ProtocolName = keyof typeof PROTOCOLS;
 
@@ -78,7 +83,7 @@ const STEPS: { readonly [Name in keyof Answers]: (step: Step, fleet: Fleet) => P
 
 for await (const line of createInterface(process.stdin)) {
   const step = JSON.parse(line) as Step;
-  const fleet = fleets.get(step.port) ?? new Fleet();
+  const fleet = fleets.get(step.port) ?? new Fleet(DRAIN_SECONDS_MAX);
   fleets.set(step.port, fleet);
   const answer = await STEPS[step.name](step, fleet).catch((error: unknown) => {
     fleet.abandon();

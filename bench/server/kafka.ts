@@ -1,12 +1,14 @@
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ensureInstalled, mavenClassPath, mavenPackage } from '../harness/install.js';
 import { workFolder } from '../harness/paths.js';
 import { freePort, SERVER_CORE } from '../harness/process.js';
 import { recordVersion } from '../harness/versions.js';
-import { launch, type Contender, type Launch } from './server.js';
+import { allowPrefix } from '../kafka/light-client.js';
+import { certificateFiles } from './certificate.js';
+import { launch, type Contender, type Launch, type User } from './server.js';
 
 const VERSION = '4.4.0';
 const START_SECONDS_MAX = 300;
@@ -15,6 +17,8 @@ const ARTIFACTS = [
   `org.apache.kafka:kafka-tools:${VERSION}`,
   'org.slf4j:slf4j-simple:1.7.36',
 ] as const;
+
+export const PLAIN_LOGIN = 'org.apache.kafka.common.security.plain.PlainLoginModule';
 
 /** The heap and the collector that Kafka's start script chooses. */
 const BROKER_FLAGS = [
@@ -35,6 +39,45 @@ export const kafka: Contender = {
   start: async () => launch(await kafkaLaunch(await freePort())),
 };
 
+/** The same with a port for TLS and SASL PLAIN. Its one user has rights to the topics and groups that begin with `prefix`. */
+export function securedKafka(user: User, prefix: string): Contender {
+  const start: Contender['start'] = async () => {
+    const port = await freePort();
+    const tlsPort = await freePort();
+    const usual = await kafkaLaunch(port, { port: tlsPort, user });
+    return launch({
+      ...usual,
+      ready: async (child) => {
+        await usual.ready(child);
+        await allowPrefix(port, user.name, prefix);
+        return { 'kafka-tls': tlsPort };
+      },
+    });
+  };
+  return { ...kafka, start };
+}
+
+interface SecuredPort {
+  readonly port: number;
+  readonly user: User;
+}
+
+/** The plain ports remain for the broker's own requests, whose user is anonymous. */
+function securitySettings({ name, password }: User, folder: string): string[] {
+  const { key, certificate } = certificateFiles();
+  const keystore = join(folder, 'keystore.pem');
+  writeFileSync(keystore, [key, certificate].map((file) => readFileSync(file, 'utf8')).join('\n'));
+  return [
+    'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL',
+    'ssl.keystore.type=PEM',
+    `ssl.keystore.location=${keystore}`,
+    'sasl.enabled.mechanisms=PLAIN',
+    `listener.name.sasl_ssl.plain.sasl.jaas.config=${PLAIN_LOGIN} required user_${name}="${password}";`,
+    'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users=User:ANONYMOUS',
+  ];
+}
+
 /** The flags of `java` for Kafka's jars, which are downloaded on first use. Throws if that fails. */
 export function kafkaFlags(): string[] {
   recordVersion('Kafka', VERSION);
@@ -42,9 +85,13 @@ export function kafkaFlags(): string[] {
 }
 
 /** Formats a new data folder, and returns how to start Kafka on it. */
-export async function kafkaLaunch(port: number): Promise<Launch> {
+export async function kafkaLaunch(port: number, secured?: SecuredPort): Promise<Launch> {
   const controller = `127.0.0.1:${String(await freePort())}`;
-  const listeners = `PLAINTEXT://127.0.0.1:${String(port)},CONTROLLER://${controller}`;
+  const listeners = [
+    `PLAINTEXT://127.0.0.1:${String(port)}`,
+    `CONTROLLER://${controller}`,
+    ...(secured ? [`SASL_SSL://127.0.0.1:${String(secured.port)}`] : []),
+  ].join();
   const cwd = workFolder('kafka');
   const file = join(cwd, 'server.properties');
   const lines = [
@@ -67,6 +114,7 @@ export async function kafkaLaunch(port: number): Promise<Launch> {
     // With their defaults, most members of a share group would wait five seconds for their assignment.
     'group.share.assignment.interval.ms=0',
     'group.share.assignor.offload.enable=false',
+    ...(secured ? securitySettings(secured.user, cwd) : []),
   ];
   writeFileSync(file, lines.join('\n'));
   const format = ['format', `--cluster-id=${randomBytes(16).toString('base64url')}`, '--config', file];

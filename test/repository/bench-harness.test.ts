@@ -5,7 +5,7 @@ import { drawChart } from '../../bench/harness/chart.js';
 import { HEADLINE_ROWS, headlineTable } from '../../bench/harness/headline.js';
 import { listenersOf, parseListeners, requireLoopback } from '../../bench/harness/loopback.js';
 import { commandOf, parseOptions } from '../../bench/harness/options.js';
-import { merge, section } from '../../bench/harness/publish.js';
+import { merge, readmeTable, section } from '../../bench/harness/publish.js';
 import { advantage, readResults, type Results, type Row } from '../../bench/harness/report.js';
 import { launch } from '../../bench/server/server.js';
 import { temporaryFolder } from '../support/harness/folder.js';
@@ -71,14 +71,24 @@ describe('the published results', () => {
   });
 
   it.each([
-    [[0.2, 0.3], '0.25 (0.20–0.30) | **fauxqs**'],
-    [[0.06, 1.04], '0.25 (0.060–1.04) | level'],
-    [undefined, '0.25 | one sample'],
+    [[0.2, 0.3], '**4.0× worse** (3.3–5.0)'],
+    [[0.06, 1.04], 'level (17× worse to 1.04× better)'],
+    [undefined, '4.0× worse (one sample)'],
   ] as const)('name a winner only if the interval %s leaves out 1, and no target', (interval, cells) => {
     const text = section([run('bench', { ...rate, interval, target: { kind: 'at-least', value: 1.2 } })]);
     expect(text.replaceAll(/ +/g, ' ')).toContain(
       `| Send | 500 msg/s | fauxqs | 2,000 msg/s | ${cells} | `.concat('`sqs` |'),
     );
+  });
+
+  it.each([
+    [{ ...rate, ours: 8000, interval: [3.2, 5] }, '4.0× better (3.2–5.0)'],
+    [{ ...time, interval: [0.2, 0.3125] }, '4.0× better (3.2–5.0)'],
+    [{ ...rate, interval: [0.2, 0.3125] }, '**4.0× worse** (3.2–5.0)'],
+    [{ ...time, ours: 1600, interval: [3.2, 5] }, '**4.0× worse** (3.2–5.0)'],
+    [{ ...time, ours: 400, interval: [0.8, 1.1] }, 'level (1.10× worse to 1.25× better)'],
+  ] as const)('have the same words in the README for a rate and for a time: %#', (row, words) => {
+    expect(readmeTable([{ ...row, ...HEADLINE_ROWS[0]! }])).toContain(`| ${words} |`);
   });
 
   it("show each server's CPU time for a message beside its rate", () => {
@@ -96,6 +106,16 @@ describe('the published results', () => {
       const table = headlineTable([{ ...rows[0]!, ...flaw }, ...rows.slice(1)]);
       expect(() => merge([], { ...headline, table })).toThrow(`"${rows[0]!.measure}" has no result`);
     }
+  });
+
+  it('take a headline row that the last headline run lacks from any run, until the next headline run', () => {
+    const [added, ...older] = HEADLINE_ROWS.map((row) => ({ ...rate, ...row })) as [Row, ...Row[]];
+    const headline = run('bench --headline', ...older);
+    const merged = merge([headline], run('first', added, older[0]!));
+    expect(merged).toEqual([headline, run('first', added)]);
+    expect(merge(merged, run('second', added))).toEqual([headline, run('second', added)]);
+    const complete = run('bench --headline', added, ...older);
+    expect(merge(merged, complete)).toEqual([complete]);
   });
 
   it.each(['polymq: LOST 1 DUPLICATED 0', 'polymq: FAILED: no answer'])('refuse a run with "%s"', (note) => {
@@ -124,6 +144,9 @@ describe('the published results', () => {
       versions: { fauxqs: '2.8.0', baseline: '0.1.0' },
     };
     expect(merge([], compared)).toEqual([run('bench', time)]);
+    expect(merge([], run('bench', { ...time, against: 'baseline', interval: [0.2, 0.3] }))).toEqual([
+      run('bench', { ...time, against: '', other: undefined }),
+    ]);
   });
 
   it('take the rows of a later run by id, and keep the command of each run', () => {
