@@ -48,6 +48,23 @@ export const START: Recipes = {
       'npm run check': { notRun: "These are CI's own steps." },
     },
   },
+  'docs/internals/core-change.md': {
+    setUp: 'cd "$CLONE"',
+    blocks: {
+      'readonly delayMsMax': { file: 'src/core/queue-types.ts' },
+      sentSince: { count: 2, file: 'src/cluster/remote/fields/settings.ts' },
+      'delayMsMax: 11': {
+        file: 'test/support/cluster/crossing/samples/settings.ts',
+        after: 'npx --no vitest run src/cluster/remote/fields',
+      },
+      'shortens a long delay': { run: 'npx --no vitest run delay-cap || true', prints: '3 failed' },
+      askedMs: { file: 'src/core/queue/enqueue/arrival-terms.ts', after: 'npx --no vitest run delay-cap' },
+      'DELAY_MS / 2': {
+        file: 'test/property/core/admission/arrival.test.ts',
+        after: 'npx --no -- vitest run admission/arrival -t delayMsMax',
+      },
+    },
+  },
   'docs/internals/architecture.md': { blocks: { '──': { count: 2, notRun: 'It is a diagram.' } } },
   'docs/install.md': {
     setUp: `${IN_CLONE}\nmkdir -p /path/to\nnpm pack --silent --pack-destination /path/to`,
