@@ -33,7 +33,7 @@ interface Connection {
   readonly stream: BusStream;
   /** For each unanswered `ask`: the callers of `catchUp` that wait for it. */
   readonly asks: (() => void)[][];
-  hasClaimed: boolean;
+  hasRequestedLease: boolean;
 }
 
 /**
@@ -118,7 +118,7 @@ export class CatalogFollower {
   async #follow(controller: Member): Promise<boolean> {
     const { bus, catalog, log } = this.#parts;
     const stream = await bus.open(controller, CATALOG_SERVICE);
-    const connection: Connection = { controller, stream, asks: [], hasClaimed: false };
+    const connection: Connection = { controller, stream, asks: [], hasRequestedLease: false };
     this.#connection = connection;
     const parts: (readonly Fact[])[] = [];
     try {
@@ -175,7 +175,7 @@ export class CatalogFollower {
 
   #applied(connection: Connection): void {
     this.#send(Frame.applied);
-    if (!connection.hasClaimed) this.#claim(connection);
+    if (!connection.hasRequestedLease) this.#requestLease(connection);
   }
 
   #obeyRevocation(member: Member): void {
@@ -184,7 +184,7 @@ export class CatalogFollower {
       "This node has missed a change of definitions, and serves again when it reaches the controller's leader",
     );
     // The stream may have broken at the other end, and an idle one is probed only every few seconds.
-    if (this.#connection?.hasClaimed === true) this.#connection.stream.abort();
+    if (this.#connection?.hasRequestedLease === true) this.#connection.stream.abort();
     this.#askLater();
   }
 
@@ -198,16 +198,16 @@ export class CatalogFollower {
       // An unanswered request is not repeated: the stream either delivers the answer or breaks.
       if (connection.asks.length > 0) return;
       this.#ask();
-      if (!this.termScoped.isGranted) this.#claim(connection);
+      if (!this.termScoped.isGranted) this.#requestLease(connection);
     });
   }
 
-  #claim(connection: Connection): void {
+  #requestLease(connection: Connection): void {
     if (!isFinalized(this.#parts.catalog.registry)) return;
-    const claim = this.termScoped.claim();
-    if (claim === undefined) return;
-    connection.hasClaimed = true;
-    this.#send(Frame.claim, JSON.stringify(claim));
+    const lease = this.termScoped.request();
+    if (lease === undefined) return;
+    connection.hasRequestedLease = true;
+    this.#send(Frame.leaseRequest, JSON.stringify(lease));
   }
 
   #granted(serial: number): void {
@@ -233,7 +233,7 @@ export class CatalogFollower {
   }
 
   /** Write errors are ignored, because a broken stream also fails its reader. */
-  #send(kind: (typeof Frame)['ask' | 'applied' | 'version' | 'claim'], json?: string): void {
+  #send(kind: (typeof Frame)['ask' | 'applied' | 'version' | 'leaseRequest'], json?: string): void {
     this.#connection?.stream.write(frame(kind, json)).catch(() => undefined);
   }
 }

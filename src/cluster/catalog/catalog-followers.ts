@@ -10,7 +10,7 @@ import type { Catalog } from './catalog.js';
 import type { Fact } from './facts.js';
 import { Answer, CATALOG_SERVICE, factFrames, Frame, frame, jsonOf } from './frames.js';
 import { LeaseHolders, type LeaseHoldersParts } from './lease-holders.js';
-import type { Claim } from './term-scoped-lease.js';
+import type { CatalogLeaseId } from './term-scoped-lease.js';
 import { bucketOf, type Digests } from './version.js';
 
 /** The most unapplied batches that a follower may have. Beyond that, it must reconnect and reload. */
@@ -119,7 +119,7 @@ class FollowerConnection {
       this.#writing = this.#writing.then(() => this.#copy(version)).catch(() => stream.abort());
       for (let chunk = await stream.read(); chunk !== undefined; chunk = await stream.read()) {
         if (chunk[0] === Frame.ask) this.#answer();
-        else if (chunk[0] === Frame.claim) this.#grant(jsonOf(chunk, 1) as Claim);
+        else if (chunk[0] === Frame.leaseRequest) this.#grant(jsonOf(chunk, 1) as CatalogLeaseId);
         else this.#applied();
       }
     } catch {
@@ -176,10 +176,10 @@ class FollowerConnection {
   }
 
   /** After a failure, the follower claims again. */
-  #grant(claim: Claim): void {
+  #grant(lease: CatalogLeaseId): void {
     if (this.#isEnding) return;
-    this.#holders.enrol(claim).then(
-      () => this.#write(frame(Frame.termScoped, String(claim.serial))),
+    this.#holders.enrol(lease).then(
+      () => this.#write(frame(Frame.termScoped, String(lease.serial))),
       (error: unknown) =>
         this.#parts.log.debug('Failed to store a term-scoped lease', { error: String(error) }),
     );

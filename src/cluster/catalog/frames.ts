@@ -23,8 +23,8 @@ export const Frame = {
   version: 6,
   /** From the leader: the buckets that differ (JSON). */
   buckets: 7,
-  /** From the follower: the `Claim` of a term-scoped lease (JSON). It may go unanswered. */
-  claim: 8,
+  /** From the follower: the `CatalogLeaseId` of a term-scoped lease (JSON). It may go unanswered. */
+  leaseRequest: 8,
   /** From the leader: the serial of the term-scoped lease that it grants (JSON). */
   termScoped: 9,
 } as const;

@@ -4,7 +4,7 @@ import { BrokerError } from '../../core/errors.js';
 import type { Change, RegistryView } from '../../core/registry/types.js';
 import type { Coordinator, MemberAbout } from '../contract.js';
 import { FIRST_CHANNEL_ID } from './records.js';
-import { aboutRevoked, leaseName, leaseReportOf, type Claim } from './term-scoped-lease.js';
+import { aboutRevoked, leaseName, leaseReportOf, type CatalogLeaseId } from './term-scoped-lease.js';
 
 /** Every release leaves this kind out of an export. */
 const { kind } = FIRST_CHANNEL_ID;
@@ -24,7 +24,7 @@ export interface LeaseHoldersParts {
 }
 
 interface Holder {
-  readonly claim: Claim;
+  readonly lease: CatalogLeaseId;
   /** The number of the last batch that it has applied. 0 is the catalog with which this leader began. */
   applied: number;
   /** Resolves when the journal lists the holder. */
@@ -62,18 +62,18 @@ export class LeaseHolders {
   inherit(registry: RegistryView): void {
     for (const { serial, term } of this.#parts.coordinator.members().map(leaseReportOf))
       if (term !== undefined) this.#add({ serial, term }, -1);
-    for (const { key, value } of registry.list<Claim>(kind))
+    for (const { key, value } of registry.list<CatalogLeaseId>(kind))
       if (key.startsWith(KEY_PREFIX)) this.#add(value, -1).stored = Promise.resolve();
     queueMicrotask(() => this.#poll());
   }
 
   /** Resolves when every later leader will know of the lease. The grant must follow all batches so far on the node's stream. */
-  async enrol(claim: Claim): Promise<void> {
-    const holder = this.#add(claim, this.batch);
-    for (const other of this.#heldBy(claim.term.id))
-      if (other.claim.serial < claim.serial) this.#remove(other);
+  async enrol(lease: CatalogLeaseId): Promise<void> {
+    const holder = this.#add(lease, this.batch);
+    for (const other of this.#heldBy(lease.term.id))
+      if (other.lease.serial < lease.serial) this.#remove(other);
     // Without its lease, a node could not serve the consumers that end a memory alarm.
-    const record = { do: 'put', kind, key: keyOf(claim), value: claim, passesAlarm: true } as const;
+    const record = { do: 'put', kind, key: keyOf(lease), value: lease, passesAlarm: true } as const;
     try {
       await (holder.stored ??= this.#parts.write(record));
     } catch (error) {
@@ -101,7 +101,7 @@ export class LeaseHolders {
 
   about(): MemberAbout {
     return aboutRevoked(
-      [...this.#holders.values()].flatMap((one) => (one.isRevoked === true ? one.claim : [])),
+      [...this.#holders.values()].flatMap((one) => (one.isRevoked === true ? one.lease : [])),
     );
   }
 
@@ -116,20 +116,20 @@ export class LeaseHolders {
   }
 
   #heldBy(id: string): readonly Holder[] {
-    return [...this.#holders.values()].filter(({ claim }) => claim.term.id === id);
+    return [...this.#holders.values()].filter(({ lease }) => lease.term.id === id);
   }
 
-  #add(claim: Claim, applied: number): Holder {
-    const holder = this.#holders.get(keyOf(claim)) ?? { claim, applied };
-    this.#holders.set(keyOf(claim), holder);
+  #add(lease: CatalogLeaseId, applied: number): Holder {
+    const holder = this.#holders.get(keyOf(lease)) ?? { lease, applied };
+    this.#holders.set(keyOf(lease), holder);
     return holder;
   }
 
-  #remove({ claim }: Holder): void {
-    if (this.#isClosed || !this.#holders.delete(keyOf(claim))) return;
+  #remove({ lease }: Holder): void {
+    if (this.#isClosed || !this.#holders.delete(keyOf(lease))) return;
     this.#release();
     // If this fails, the next leader finds that the lease has ended.
-    this.#parts.write({ do: 'remove', kind, key: keyOf(claim) }).catch(() => undefined);
+    this.#parts.write({ do: 'remove', kind, key: keyOf(lease) }).catch(() => undefined);
   }
 
   #release(): void {
@@ -152,8 +152,8 @@ export class LeaseHolders {
     if (coordinator.hasLease !== false) this.#polls++;
     const members = coordinator.members();
     for (const holder of [...this.#holders.values()].filter(({ applied }) => applied < this.batch)) {
-      const member = members.find(({ id }) => id === holder.claim.term.id);
-      if (member !== undefined && leaseReportOf(member).serial > holder.claim.serial) this.#remove(holder);
+      const member = members.find(({ id }) => id === holder.lease.term.id);
+      if (member !== undefined && leaseReportOf(member).serial > holder.lease.serial) this.#remove(holder);
       else {
         this.#revokeIfOverdue(holder);
         void this.#removeIfTermEnded(holder);
@@ -165,7 +165,7 @@ export class LeaseHolders {
   #revokeIfOverdue(holder: Holder): void {
     const { coordinator, isLoading } = this.#parts;
     const oldest = this.#waiters.find(({ batch }) => batch > holder.applied);
-    const pollsMax = POLLS_PER_LEASE * (isLoading(holder.claim.term.id) ? LOADING_LEASES : 1);
+    const pollsMax = POLLS_PER_LEASE * (isLoading(holder.lease.term.id) ? LOADING_LEASES : 1);
     if (holder.isRevoked === true || oldest === undefined || this.#polls - oldest.sincePoll < pollsMax)
       return;
     holder.isRevoked = true;
@@ -176,13 +176,13 @@ export class LeaseHolders {
   async #removeIfTermEnded(holder: Holder): Promise<void> {
     if (holder.isBeingChecked === true) return;
     holder.isBeingChecked = true;
-    if (await this.#parts.coordinator.hasEnded(holder.claim.term).catch(() => false)) this.#remove(holder);
+    if (await this.#parts.coordinator.hasEnded(holder.lease.term).catch(() => false)) this.#remove(holder);
     holder.isBeingChecked = false;
   }
 }
 
-function keyOf(claim: Claim): string {
-  return KEY_PREFIX + leaseName(claim);
+function keyOf(lease: CatalogLeaseId): string {
+  return KEY_PREFIX + leaseName(lease);
 }
 
 function unconfirmed(): BrokerError {

@@ -12,7 +12,7 @@ const PUT = [{ do: 'put', kind: 'k', key: 'x', value: 1 }] as const;
 it('a term-scoped lease returns with a node lease that was in doubt, but not in a later term', () => {
   const coordinator = { hasLease: true, leaseTerm: { id: 'a', term: 1, revision: 1 }, announce: vi.fn() };
   const lease = new TermScopedLease(coordinator as unknown as Coordinator);
-  const { serial } = lease.claim()!;
+  const { serial } = lease.request()!;
   lease.granted(serial);
   coordinator.hasLease = false;
   expect(lease.holds).toBe(false);
@@ -20,7 +20,7 @@ it('a term-scoped lease returns with a node lease that was in doubt, but not in 
   expect(lease.holds).toBe(true);
   coordinator.leaseTerm = { id: 'a', term: 2, revision: 2 };
   expect(lease.holds).toBe(false);
-  lease.claim();
+  lease.request();
   lease.granted(serial);
   expect(lease.holds).toBe(false);
 });

@@ -2,7 +2,7 @@
 import type { Coordinator, LeaseTerm, Member, MemberAbout } from '../contract.js';
 
 /** Names a term-scoped lease. A node raises `serial` whenever it gives one up. */
-export interface Claim {
+export interface CatalogLeaseId {
   readonly serial: number;
   readonly term: LeaseTerm;
 }
@@ -17,13 +17,13 @@ export function leaseReportOf({ about }: Member): LeaseReport {
   return JSON.parse(String(about?.['standingLease'] ?? '{"serial":0}')) as LeaseReport;
 }
 
-export function leaseName({ term, serial }: Claim): string {
+export function leaseName({ term, serial }: CatalogLeaseId): string {
   return `${term.id}.${serial}`;
 }
 
 /** In the catalog leader's heartbeat, which also reaches the nodes that the bus does not. */
-export function aboutRevoked(claims: readonly Claim[]): MemberAbout {
-  return claims.length === 0 ? {} : { revokedLeases: claims.map(leaseName).join(' ') };
+export function aboutRevoked(leases: readonly CatalogLeaseId[]): MemberAbout {
+  return leases.length === 0 ? {} : { revokedLeases: leases.map(leaseName).join(' ') };
 }
 
 function revokedBy({ about }: Member): readonly string[] {
@@ -34,7 +34,7 @@ function revokedBy({ about }: Member): readonly string[] {
 export class TermScopedLease {
   readonly #coordinator: Coordinator;
   #serial = 0;
-  #claim: Claim | undefined;
+  #lease: CatalogLeaseId | undefined;
   #isGranted = false;
 
   constructor(coordinator: Coordinator) {
@@ -52,38 +52,38 @@ export class TermScopedLease {
   }
 
   get #isInTerm(): boolean {
-    return this.#claim?.term.term === this.#coordinator.leaseTerm.term;
+    return this.#lease?.term.term === this.#coordinator.leaseTerm.term;
   }
 
   /** The lease to ask for. Undefined without a node lease, whose term may then not be stored yet. */
-  claim(): Claim | undefined {
+  request(): CatalogLeaseId | undefined {
     if (!this.#isInTerm) this.giveUp();
     if (this.#coordinator.hasLease === false) return undefined;
-    return (this.#claim ??= { serial: this.#serial, term: this.#coordinator.leaseTerm });
+    return (this.#lease ??= { serial: this.#serial, term: this.#coordinator.leaseTerm });
   }
 
   granted(serial: number): void {
-    if (serial === this.#claim?.serial) this.#isGranted = true;
+    if (serial === this.#lease?.serial) this.#isGranted = true;
   }
 
   /** Gives the lease up, and returns true, if this member has revoked it. */
   obeyRevocation(member: Member): boolean {
-    if (this.#claim === undefined) return false;
-    const isRevoked = revokedBy(member).includes(leaseName(this.#claim));
+    if (this.#lease === undefined) return false;
+    const isRevoked = revokedBy(member).includes(leaseName(this.#lease));
     if (isRevoked) this.giveUp();
     return isRevoked;
   }
 
   giveUp(): void {
-    if (this.#claim === undefined) return;
-    this.#claim = undefined;
+    if (this.#lease === undefined) return;
+    this.#lease = undefined;
     this.#isGranted = false;
     this.#serial++;
     this.#coordinator.announce();
   }
 
   about(): MemberAbout {
-    const report: LeaseReport = this.#claim ?? { serial: this.#serial };
+    const report: LeaseReport = this.#lease ?? { serial: this.#serial };
     return { standingLease: JSON.stringify(report) };
   }
 }

@@ -32,13 +32,13 @@ export interface SessionListener {
 }
 
 /** Accepts a session that another node has opened. `r` holds its first message. Throwing fails the session. */
-export type SessionHandler = (session: Session, r: ByteReader) => SessionListener;
+export type SessionHandler = (session: NodeSession, r: ByteReader) => SessionListener;
 
 /**
  * A two-way exchange of messages between a caller and a service. Messages keep their order across all sessions of a
  * link.
  */
-export class Session {
+export class NodeSession {
   readonly #link: Link;
   readonly #id: number;
 
@@ -112,7 +112,7 @@ export class Link {
   /**
    * Opens a session. Throws `limit` if the first message is too large, and `unavailable` if too many sessions are open.
    */
-  open(service: string, write: (w: ByteWriter) => void, listener: SessionListener): Session {
+  open(service: string, write: (w: ByteWriter) => void, listener: SessionListener): NodeSession {
     if (this.#sessions.size >= this.limits.sessionsMax)
       throw new BrokerError('unavailable', 'Too many calls are waiting for another node. Try again later');
     const id = ++this.#lastSession;
@@ -121,7 +121,7 @@ export class Link {
     write(w);
     this.wire.end();
     this.#sessions.set(id, listener);
-    return new Session(this, id);
+    return new NodeSession(this, id);
   }
 
   begin(kind: number, id: number): ByteWriter {
@@ -176,7 +176,7 @@ export class Link {
     try {
       const handler = this.#parts.handlerOf?.(service);
       if (handler === undefined) throw new NotHere(`The target node does not provide service ${service}`);
-      this.#sessions.set(id, handler(new Session(this, id), r));
+      this.#sessions.set(id, handler(new NodeSession(this, id), r));
     } catch (caught) {
       this.#writeClose(id, forCaller(caught, this.#parts.log));
     }

@@ -6,12 +6,12 @@ import { BrokerError } from '../../core/errors.js';
 import type { Bus, BusStream, Member } from '../contract.js';
 import { NotHere } from '../partitions/partition.js';
 import { LINK_LIMITS, type LinkLimits } from './limits.js';
-import { forCaller, Link, type Session, type SessionListener } from './link.js';
+import { forCaller, Link, type NodeSession, type SessionListener } from './link.js';
 
 /** The name includes the version of this folder's wire format. Nodes with different versions cannot call each other. */
 const SERVICE = 'links.1';
 
-type Service = (session: Session, r: ByteReader, from: Member) => SessionListener;
+type Service = (session: NodeSession, r: ByteReader, from: Member) => SessionListener;
 type CallHandler = (body: Uint8Array, signal: AbortSignal, from: Member) => Promise<Uint8Array>;
 
 /**
@@ -81,7 +81,12 @@ export class Links {
   /**
    * Opens a session whose first message `write` produces. The listener gets the same errors that `call` rejects with.
    */
-  open(member: Member, service: string, write: (w: ByteWriter) => void, listener: SessionListener): Session {
+  open(
+    member: Member,
+    service: string,
+    write: (w: ByteWriter) => void,
+    listener: SessionListener,
+  ): NodeSession {
     if (this.#closing !== undefined)
       throw new NotHere('This node is closing its links and cannot call other nodes');
     return (this.#outgoing.get(member.id) ?? this.#connect(member)).open(service, write, listener);
@@ -117,7 +122,7 @@ export class Links {
   }
 
   async #answer(
-    session: Session,
+    session: NodeSession,
     r: ByteReader,
     handle: (body: Uint8Array) => Promise<Uint8Array>,
   ): Promise<void> {

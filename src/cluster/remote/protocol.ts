@@ -1,5 +1,5 @@
 import type { ByteWriter } from '../../base/bytes.js';
-import type { Session } from './link.js';
+import type { NodeSession } from './link.js';
 import { NamesOut } from './values.js';
 
 export const PARTITION_SERVICE = 'partition';
@@ -67,11 +67,11 @@ export const Tell = {
 
 /** Writes the messages of one side of an attachment. */
 export class SessionWriter {
-  readonly session: Session;
+  readonly session: NodeSession;
   readonly names = new NamesOut();
   #isBegun = false;
 
-  constructor(session: Session) {
+  constructor(session: NodeSession) {
     this.session = session;
   }
 

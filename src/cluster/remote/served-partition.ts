@@ -16,7 +16,7 @@ import {
 import * as answers from './answer-codec.js';
 import { readCommit } from './commit-codec.js';
 import { TrackedLocks } from '../partitions/tracked-locks.js';
-import { forCaller, type Session, type SessionListener } from './link.js';
+import { forCaller, type NodeSession, type SessionListener } from './link.js';
 import { readMessages } from './outgoing-codec.js';
 import { Ask, isCall, SessionWriter, Tell, UNANSWERED } from './protocol.js';
 import { readCallNumber, readReceive, readSendOptions, readSettle } from './request-codec.js';
@@ -49,7 +49,7 @@ interface Holder extends LeaseHolder {
 
 interface Parts extends Patience {
   readonly partition: LedPartition;
-  readonly session: Session;
+  readonly session: NodeSession;
   /** Numbers the batches of deliveries that this node sends. */
   readonly sent: { batches: number };
   readonly log: Log;

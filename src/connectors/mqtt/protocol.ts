@@ -22,7 +22,7 @@ import { resourceSteps } from '../kit/resources/declarations.js';
 import { FAULT_ERRORS } from './errors.js';
 import type { ConsumerQuery, SeenConsumer } from '../../core/ports/consumers.js';
 import { matcherOf, parseFilter, sampleTopic } from './topics/filters.js';
-import type { Session } from './sessions/session.js';
+import type { MqttSession } from './sessions/session.js';
 
 export function loadProtocol(config: MqttConfig): HostedProtocol<Shared> {
   return {
@@ -90,7 +90,10 @@ function isClientQueue(channel: string): boolean {
 }
 
 /** The connected clients with a matching subscription. A session's queue shows neither its filters nor those with QoS 0. */
-function findConsumers(sessions: readonly Session[], { channel, matches }: ConsumerQuery): SeenConsumer[] {
+function findConsumers(
+  sessions: readonly MqttSession[],
+  { channel, matches }: ConsumerQuery,
+): SeenConsumer[] {
   const topic = topicOfChannel(channel);
   return sessions.flatMap((session) => {
     if (session.link === undefined) return [];

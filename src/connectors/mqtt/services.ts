@@ -8,7 +8,7 @@ import type { Parts } from './parts.js';
 import { Publisher } from './publishing/publisher.js';
 import { InternalSubscriptions } from './publishing/internal-subscriptions.js';
 import { WILL_KEY, Wills, type Will } from './publishing/wills.js';
-import type { Session, SessionRecord } from './sessions/session.js';
+import type { MqttSession, SessionRecord } from './sessions/session.js';
 import { Sessions } from './sessions/sessions.js';
 import { Shares } from './sessions/shares.js';
 import { Subscriptions } from './sessions/subscriptions.js';
@@ -32,7 +32,7 @@ export class Services {
   readonly systemTopics: SystemTopics;
   readonly #inbox: Inbox;
   /** What `restore` has found, and only the leader may act on. */
-  #restored: { sessions: Session[]; wills: Will[]; staleKeys: string[] } | undefined;
+  #restored: { sessions: MqttSession[]; wills: Will[]; staleKeys: string[] } | undefined;
   #stopInternalSubscriptions: (() => void) | undefined;
   #stopWatchingUsers: (() => void) | undefined;
 
@@ -158,7 +158,7 @@ export class Services {
   }
 
   /** Loads the shared subscriptions, and the stored sessions that are not in memory. */
-  #loadSessions(): Session[] {
+  #loadSessions(): MqttSession[] {
     this.shares.load();
     const restored = recordsWith<SessionRecord>(this.parts.queues.registry, SESSION_PREFIX).flatMap(
       ([, record]) =>
@@ -178,10 +178,10 @@ export class Services {
     else session.will = will;
   }
 
-  async #resume(sessions: readonly Session[]): Promise<void> {
+  async #resume(sessions: readonly MqttSession[]): Promise<void> {
     const { queues, warn } = this.parts;
     // In its turn, because a client may be connecting to it already.
-    const close = (session: Session): Promise<void> =>
+    const close = (session: MqttSession): Promise<void> =>
       queues.inTurn(session.channel, async () =>
         session.link === undefined ? this.sessions.close(session) : undefined,
       );
@@ -191,7 +191,7 @@ export class Services {
       .catch((error: unknown) => warn('Failed to restore the MQTT shared subscriptions', error));
   }
 
-  async #reattach(session: Session): Promise<void> {
+  async #reattach(session: MqttSession): Promise<void> {
     const { link } = session;
     try {
       await this.parts.queues.inTurn(session.channel, () => this.subscriptions.save(session));

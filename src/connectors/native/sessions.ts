@@ -1,5 +1,5 @@
 /** A waiting or streaming call that must be told of a shutdown. */
-export interface Session {
+export interface DrainableCall {
   /**
    * The session should notify its client, start nothing new, and end when its work is done. Never
    * throws.
@@ -9,7 +9,7 @@ export interface Session {
 
 /** The open sessions of the connector, and work that outlives their calls. */
 export class Sessions {
-  readonly #open = new Set<Session>();
+  readonly #open = new Set<DrainableCall>();
   readonly #work = new Set<Promise<void>>();
   readonly #onIdle: (() => void)[] = [];
   #draining = false;
@@ -23,7 +23,7 @@ export class Sessions {
   }
 
   /** Registers a session and returns the function that removes it. */
-  enter(session: Session): () => void {
+  enter(session: DrainableCall): () => void {
     this.#open.add(session);
     if (this.#draining) session.drain();
     return () => {

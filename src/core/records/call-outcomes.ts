@@ -22,7 +22,7 @@ export interface CallOutcome {
   encode?: ((w: ByteWriter, result: never) => void) | undefined;
 }
 
-interface Session {
+interface CallNumbering {
   floor: number;
   /** No call with a lower number is due. */
   turn: number;
@@ -38,7 +38,7 @@ export class CallOutcomes {
    */
   holdsFloors = false;
   readonly #pipeline: Pipeline;
-  readonly #sessions = new Map<string, Session>();
+  readonly #sessions = new Map<string, CallNumbering>();
   readonly #encoded = new ByteWriter(0);
   #uses = 0;
 
@@ -156,19 +156,19 @@ export class CallOutcomes {
     if (isDue) session.turn = Math.min(session.turn, number);
   }
 
-  #begin(name: string): Session {
+  #begin(name: string): CallNumbering {
     for (const [oldest] of this.#byAge().slice(0, 1 - CALL_SESSIONS_MAX)) this.#sessions.delete(oldest);
     const session = { floor: 1, turn: 1, usedAt: 0, calls: new NumberMap<CallOutcome>() };
     this.#sessions.set(name, session);
     return session;
   }
 
-  #byAge(): readonly (readonly [string, Session])[] {
+  #byAge(): readonly (readonly [string, CallNumbering])[] {
     return [...this.#sessions].sort(([, a], [, b]) => a.usedAt - b.usedAt);
   }
 }
 
-function raiseFloor(session: Session, floor: number): void {
+function raiseFloor(session: CallNumbering, floor: number): void {
   const { calls } = session;
   if (floor - session.floor > calls.size) {
     for (const number of calls.keys()) if (number < floor) calls.delete(number);

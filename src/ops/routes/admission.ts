@@ -19,7 +19,7 @@ interface Traffic {
 }
 
 /** One batch's part in the traffic of a queue. */
-interface Claim {
+interface Reservation {
   readonly traffic: Traffic;
   readonly own: Amount;
   /** The part of `traffic.planned` that `room` already reflects. */
@@ -40,9 +40,9 @@ export class Admission {
   /** The name of a queue behind the target is left out, because the route's owner may not be allowed to see it. */
   readonly #place: string;
   /** By the queue's real name. */
-  readonly #claims = new Map<ChannelName, Claim>();
+  readonly #reservations = new Map<ChannelName, Reservation>();
   /** By the name that the writer gave. Undefined for a queue without a limit. */
-  readonly #known = new Map<ChannelName, Claim | undefined>();
+  readonly #known = new Map<ChannelName, Reservation | undefined>();
   /** What a message reaches if its writer names no queues. */
   readonly ownQueues: readonly ReachedQueue[];
   /** See `Transfer.mayDrop`. */
@@ -63,23 +63,23 @@ export class Admission {
 
   async measure(queues: readonly ReachedQueue[]): Promise<void> {
     const broker = this.#broker;
-    const added: { real: ChannelName; claim: Claim; via: ChannelName | undefined }[] = [];
+    const added: { real: ChannelName; reservation: Reservation; via: ChannelName | undefined }[] = [];
     for (const { channel, via, mayDrop } of queues) {
       if (this.#known.has(channel)) continue;
       const real = broker.baseOf(channel);
       if (mayDrop === true && roomIn(broker, real)?.dropsOldest === true) this.mayDrop.push(real);
-      else if (!this.#claims.has(real) && hasLengthLimit(broker, real))
-        added.push({ real, claim: this.#claim(real), via });
-      this.#known.set(channel, this.#claims.get(real));
+      else if (!this.#reservations.has(real) && hasLengthLimit(broker, real))
+        added.push({ real, reservation: this.#reserve(real), via });
+      this.#known.set(channel, this.#reservations.get(real));
     }
     if (added.length === 0) return;
     await broker.refresh(added.map(({ real }) => real));
-    for (const { real, claim, via } of added) {
-      claim.room = roomIn(broker, real);
+    for (const { real, reservation, via } of added) {
+      reservation.room = roomIn(broker, real);
       const before = via && broker.queueStats(via);
       if (before === undefined) continue;
       const { bytes, messages } = contentOf(before);
-      add(claim.measured, -bytes, -messages);
+      add(reservation.measured, -bytes, -messages);
     }
   }
 
@@ -87,14 +87,14 @@ export class Admission {
   take(queues: readonly ReachedQueue[], body: Uint8Array): void {
     let full: ChannelName | undefined;
     for (const { channel, bytes = body.length } of queues) {
-      const claim = this.#known.get(channel);
-      if (claim?.room === undefined) continue;
-      const { planned } = claim.traffic;
+      const reservation = this.#known.get(channel);
+      if (reservation?.room === undefined) continue;
+      const { planned } = reservation.traffic;
       add(planned, bytes, 1);
-      add(claim.own, bytes, 1);
-      const fits = claim.room.fits(
-        planned.bytes - claim.measured.bytes,
-        planned.messages - claim.measured.messages,
+      add(reservation.own, bytes, 1);
+      const fits = reservation.room.fits(
+        planned.bytes - reservation.measured.bytes,
+        planned.messages - reservation.measured.messages,
       );
       if (!fits) full = channel;
     }
@@ -103,32 +103,32 @@ export class Admission {
 
   /** Call it once, when the batch has been stored or has failed. */
   release(): void {
-    for (const [queue, { traffic, own }] of this.#claims) {
+    for (const [queue, { traffic, own }] of this.#reservations) {
       add(traffic.finished, own.bytes, own.messages);
       if (--traffic.batches === 0) this.#traffic.delete(queue);
     }
   }
 
-  #claim(queue: ChannelName): Claim {
+  #reserve(queue: ChannelName): Reservation {
     const traffic = this.#traffic.get(queue) ?? { batches: 0, planned: nothing(), finished: nothing() };
-    const claim = { traffic, own: nothing(), measured: { ...traffic.finished }, room: undefined };
+    const reservation = { traffic, own: nothing(), measured: { ...traffic.finished }, room: undefined };
     traffic.batches++;
     this.#traffic.set(queue, traffic);
-    this.#claims.set(queue, claim);
-    return claim;
+    this.#reservations.set(queue, reservation);
+    return reservation;
   }
 
   /** Gives back the room of a message that did not fit. Through aliases, one queue can get several of its copies. */
   #refuse(queues: readonly ReachedQueue[], body: Uint8Array, full: ChannelName): BrokerError {
-    const needs = new Map<Claim, Amount>();
+    const needs = new Map<Reservation, Amount>();
     for (const { channel, bytes = body.length } of queues) {
-      const claim = this.#known.get(channel);
-      if (claim?.room === undefined) continue;
-      add(claim.traffic.planned, -bytes, -1);
-      add(claim.own, -bytes, -1);
-      const need = needs.get(claim) ?? nothing();
+      const reservation = this.#known.get(channel);
+      if (reservation?.room === undefined) continue;
+      add(reservation.traffic.planned, -bytes, -1);
+      add(reservation.own, -bytes, -1);
+      const need = needs.get(reservation) ?? nothing();
       add(need, bytes, 1);
-      needs.set(claim, need);
+      needs.set(reservation, need);
     }
     for (const [{ room }, { bytes, messages }] of needs) {
       const limit = room?.limitBelow(bytes, messages);

@@ -35,7 +35,7 @@ export interface HandshakeContext {
 const RABBITMQ_4_FRAME_MIN_SIZE = 8192;
 
 /** The result of a completed handshake. */
-export interface Session {
+export interface HandshakeResult {
   readonly vhost: Vhost;
   readonly identity: Identity;
   readonly capabilities: ClientCapabilities;
@@ -97,7 +97,7 @@ export class Handshake {
   }
 
   /** Handles the client's next method, and returns the session after the last one. */
-  step(method: Method): Session | undefined {
+  step(method: Method): HandshakeResult | undefined {
     if (method.name !== this.#expected) {
       throw new ReplyError(504, `unexpected method ${method.name} during the handshake`);
     }
@@ -175,7 +175,7 @@ export class Handshake {
     this.#context.onTuned(args.frameMax, args.heartbeat);
   }
 
-  #onOpen(args: MethodArgs<'connection.open'>): Session {
+  #onOpen(args: MethodArgs<'connection.open'>): HandshakeResult {
     const vhost = this.#context.admit(this.#identity, args.virtualHost);
     this.#context.writer.method(0, 'connection.open-ok', { reserved1: '' });
     return {

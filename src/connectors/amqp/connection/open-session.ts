@@ -15,7 +15,7 @@ import type { MethodName } from '../wire/methods.js';
 import type { ReplyError } from '../wire/reply.js';
 import { type ChannelsHost, Channels } from './channels.js';
 import type { ConnectionContext } from './context.js';
-import type { Session } from './handshake.js';
+import type { HandshakeResult } from './handshake.js';
 import type { Outbound } from './outbound.js';
 import { type PublisherHost, Publisher } from '../publishing/publisher.js';
 import { Settlements } from './settlements.js';
@@ -95,7 +95,7 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
   #settledAtLastPoll = 0;
   #ended: Promise<void> | undefined;
 
-  constructor(line: SessionLine, session: Session) {
+  constructor(line: SessionLine, session: HandshakeResult) {
     const { context } = line;
     super(context, session.vhost, session.identity, line.isAmqp10);
     this.#line = line;

@@ -4,7 +4,7 @@ import type { Table } from '../../../input/schemas/read.js';
 import type { ConnectionContext } from '../connection/context.js';
 import { SHOVEL_KIND, type CopyBinding, type ShovelRecord } from '../model/shovels.js';
 import { SHOVEL_LIMITS } from './limits.js';
-import { ensureQueue, reasonOf, type Session } from './session.js';
+import { ensureQueue, reasonOf, type ShovelSession } from './session.js';
 
 /** The queue in which a shovel collects the messages of its source exchange. */
 export class CopyQueue {
@@ -28,7 +28,7 @@ export class CopyQueue {
   }
 
   /** Declares and binds it. Resolves with the queue to read, or with undefined after a change of the definition, which restarts the shovel. */
-  async open(session: Session, isLocal: boolean): Promise<string | undefined> {
+  async open(session: ShovelSession, isLocal: boolean): Promise<string | undefined> {
     const { queue, exchange, key } = this.#binding;
     const { formerBindings = [], replacedQueue } = this.#definition.value;
     // Another broker does not know that the shovel still exists, so it would let the queue expire with a backlog.
@@ -56,7 +56,7 @@ export class CopyQueue {
    * Call it while the session consumes. Those releases read only the definition's `copyQueue`, so that changes when the new queue has every
    * message that is still to be moved. `hasMovedAll` waits for the deliveries so far.
    */
-  async replaceIfDrained(session: Session, hasMovedAll: () => Promise<boolean>): Promise<void> {
+  async replaceIfDrained(session: ShovelSession, hasMovedAll: () => Promise<boolean>): Promise<void> {
     const { queue, exchange, key } = this.#binding;
     const { formerBindings = [] } = this.#definition.value;
     const isDrained = async (): Promise<boolean> =>
@@ -86,7 +86,7 @@ export class CopyQueue {
     return `${this.#binding.queue}-2`;
   }
 
-  async delete(session: Session, ifEmpty: boolean): Promise<void> {
+  async delete(session: ShovelSession, ifEmpty: boolean): Promise<void> {
     const { queue, exchange, key } = this.#binding;
     const { replacedQueue } = this.#definition.value;
     if (session.hasUnwantedExpiry !== undefined) await session.deleteQueue(this.#successor, false);
@@ -105,7 +105,7 @@ export class CopyQueue {
     });
   }
 
-  async #openReplaced(session: Session, queue: string): Promise<string | undefined> {
+  async #openReplaced(session: ShovelSession, queue: string): Promise<string | undefined> {
     const { formerBindings = [] } = this.#definition.value;
     // RabbitMQ also reports a queue as missing while its node is down, but then refuses to declare it.
     await ensureQueue(session, queue, { queueArguments: {}, isPredeclared: false });

@@ -11,7 +11,7 @@ import { TranslatedConnection } from '../translated/connection.js';
 import type { PublishMethod } from '../wire/command-reader.js';
 import { EMPTY_TABLE } from '../wire/field-table.js';
 import { ReplyError } from '../wire/reply.js';
-import type { Session, Subscription, ShovelMessage } from './session.js';
+import type { ShovelSession, Subscription, ShovelMessage } from './session.js';
 import { reasonOf, REFUSED, UNROUTABLE } from './session.js';
 import { silentLog } from '../../../base/log.js';
 import { StrictMode } from '../../../core/strict/strict-mode.js';
@@ -39,7 +39,7 @@ const DURABLE = { ...COMMON, durable: true, exclusive: false, autoDelete: false 
 const REFUSALS = { stored: undefined, unroutable: UNROUTABLE, refused: REFUSED } as const;
 
 /** A session with this broker. It runs a client's operations without a socket, and is not in the list of connections. */
-export class LocalSession implements Session {
+export class LocalSession implements ShovelSession {
   readonly ended: Promise<string>;
   isBlocked = false;
   readonly #connection: TranslatedConnection;

@@ -9,7 +9,7 @@ import {
   reasonOf,
   REFUSED,
   UNROUTABLE,
-  type Session,
+  type ShovelSession,
   type ShovelMessage,
   type Subscription,
 } from './session.js';
@@ -31,7 +31,7 @@ async function sendFlow(channel: ConfirmChannel, active: boolean): Promise<void>
 }
 
 /** A session with another broker, through amqplib. */
-export class RemoteSession implements Session {
+export class RemoteSession implements ShovelSession {
   readonly ended: Promise<string>;
   isBlocked = false;
   readonly #clock: Clock;

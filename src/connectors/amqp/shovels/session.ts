@@ -23,7 +23,7 @@ export const UNROUTABLE = 'it reached no queue';
 export const REFUSED = 'a queue refused it, probably because the queue is full';
 
 /** The connection of one endpoint of a shovel, to this broker or to another. */
-export interface Session {
+export interface ShovelSession {
   /** Resolves with the reason when the session has failed, and after `close`. */
   readonly ended: Promise<string>;
   /** The broker takes no messages, because it has a resource alarm. */
@@ -53,7 +53,7 @@ export interface Session {
 
 /** A queue that exists is used as it is, whatever its type and arguments. */
 export async function ensureQueue(
-  session: Session,
+  session: ShovelSession,
   queue: string,
   endpoint: { readonly queueArguments: Table; readonly isPredeclared: boolean },
 ): Promise<void> {

@@ -12,7 +12,7 @@ import { LocalSession } from './local-session.js';
 import { copyBindingOf, type ShovelPlan, planOf, type EndpointPlan } from './plan.js';
 import { type ShovelStatus, type ShovelRecord, SHOVEL_KIND } from '../model/shovels.js';
 import { rewrite } from './rewrite.js';
-import { ensureQueue, reasonOf, type Session } from './session.js';
+import { ensureQueue, reasonOf, type ShovelSession } from './session.js';
 import { Transfer } from './transfer.js';
 import type { ShovelUri } from './uri.js';
 import type { Worker } from '../../kit/delivery/worker-kind.js';
@@ -28,7 +28,7 @@ interface Endpoint {
   readonly plan: EndpointPlan;
   uri: ShovelUri;
   /** Set while the endpoint works. */
-  session: Session | undefined;
+  session: ShovelSession | undefined;
   /** Why its last session ended. */
   problem: string | undefined;
 }
@@ -65,7 +65,7 @@ export class Shovel implements Worker<unknown> {
   #finishing: Promise<void> | undefined;
   #stopped: Promise<void> | undefined;
   /** The source's session, from the moment at which it asks for messages. */
-  #consuming: Session | undefined;
+  #consuming: ShovelSession | undefined;
   /** A stop waits for the last deliveries of another broker. */
   #isCancelling = false;
   #forwarded = 0;
@@ -218,7 +218,10 @@ export class Shovel implements Worker<unknown> {
       }));
   }
 
-  async #keepConnected(endpoint: Endpoint, serve: (session: Session) => Promise<string>): Promise<void> {
+  async #keepConnected(
+    endpoint: Endpoint,
+    serve: (session: ShovelSession) => Promise<string>,
+  ): Promise<void> {
     const { signal } = this.#closing;
     const { reconnectDelayMs } = this.#plan;
     const { uris } = endpoint.plan;
@@ -247,7 +250,7 @@ export class Shovel implements Worker<unknown> {
   async #withSession<T>(
     endpoint: Endpoint,
     signal: AbortSignal,
-    use: (session: Session) => Promise<T>,
+    use: (session: ShovelSession) => Promise<T>,
   ): Promise<T> {
     signal.throwIfAborted();
     const session = await this.#open(endpoint.uri, signal);
@@ -263,7 +266,7 @@ export class Shovel implements Worker<unknown> {
     }
   }
 
-  async #open({ vhost, remote }: ShovelUri, signal: AbortSignal): Promise<Session> {
+  async #open({ vhost, remote }: ShovelUri, signal: AbortSignal): Promise<ShovelSession> {
     const name = `Shovel ${this.record.name}`;
     if (remote === undefined)
       return LocalSession.open(this.#context, {
@@ -281,7 +284,7 @@ export class Shovel implements Worker<unknown> {
     );
   }
 
-  async #serveSource(session: Session): Promise<string> {
+  async #serveSource(session: ShovelSession): Promise<string> {
     const { source, destination, consumerName, consumerArguments, deleteAfter, prefetch } = this.#plan;
     if (source.queue !== undefined) await ensureQueue(session, source.queue, source);
     const queue =
@@ -330,7 +333,7 @@ export class Shovel implements Worker<unknown> {
   }
 
   /** Takes the next step in replacing the queue that it reads, which has no ready message. */
-  async #replaceQueue(session: Session): Promise<void> {
+  async #replaceQueue(session: ShovelSession): Promise<void> {
     if (this.#closed !== undefined) return;
     if (this.#copyQueue?.needsReplacing === true)
       await this.#copyQueue.replaceIfDrained(session, async () => {
@@ -343,7 +346,7 @@ export class Shovel implements Worker<unknown> {
   }
 
   /** Resolves when the destination takes messages, or with the reason why the source's session has ended. */
-  async #untilReady(session: Session, queue: string): Promise<string | undefined> {
+  async #untilReady(session: ShovelSession, queue: string): Promise<string | undefined> {
     const mayExpire = this.#copyQueue !== undefined && this.#source.uri.remote !== undefined;
     const renewal = mayExpire ? this.#poll(session, queue, SHOVEL_LIMITS.copyQueueRenewalMs) : undefined;
     const ended = await Promise.race([this.#transfer.whenReady(), session.ended]);
@@ -352,7 +355,7 @@ export class Shovel implements Worker<unknown> {
   }
 
   /** Counts the queue's messages at intervals, which is a use of it. */
-  #poll(session: Session, queue: string, intervalMs: number, onEmpty?: () => Promise<void>): Timer {
+  #poll(session: ShovelSession, queue: string, intervalMs: number, onEmpty?: () => Promise<void>): Timer {
     const poll = (): void => {
       timer = this.#clock.after(intervalMs, poll);
       session
@@ -364,7 +367,7 @@ export class Shovel implements Worker<unknown> {
     return { cancel: () => timer.cancel() };
   }
 
-  async #serveDestination(session: Session): Promise<string> {
+  async #serveDestination(session: ShovelSession): Promise<string> {
     await this.#prepareDestination(session);
     this.#transfer.attach(session);
     void this.#setFlow(true);
@@ -381,12 +384,12 @@ export class Shovel implements Worker<unknown> {
     await Promise.race([session.setFlow(active), session.ended]).catch(() => session.close());
   }
 
-  async #prepareDestination(session: Session): Promise<void> {
+  async #prepareDestination(session: ShovelSession): Promise<void> {
     const { destination } = this.#plan;
     if (destination.queue !== undefined) await ensureQueue(session, destination.queue, destination);
   }
 
-  #whileWorking(endpoint: Endpoint, session: Session): Promise<string> {
+  #whileWorking(endpoint: Endpoint, session: ShovelSession): Promise<string> {
     endpoint.session = session;
     endpoint.problem = undefined;
     this.#since = this.#context.clock.now();

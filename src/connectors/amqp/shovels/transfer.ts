@@ -2,14 +2,14 @@ import type { Clock, Timer } from '../../../base/clock.js';
 import { CYCLE } from './cycles.js';
 import { SHOVEL_LIMITS } from './limits.js';
 import type { ShovelPlan } from './plan.js';
-import { reasonOf, type Session, type ShovelMessage } from './session.js';
+import { reasonOf, type ShovelSession, type ShovelMessage } from './session.js';
 
 export interface TransferOptions extends Pick<ShovelPlan, 'ackMode' | 'prefetch'> {
   readonly clock: Clock;
   readonly rewrite: (message: ShovelMessage) => ShovelMessage;
   readonly leadsBack: (taken: ShovelMessage) => boolean;
   /** Runs before refused messages are published again. It must not reject. */
-  readonly beforeRetry: (destination: Session) => Promise<void>;
+  readonly beforeRetry: (destination: ShovelSession) => Promise<void>;
   /** Called after a message was confirmed or refused. */
   readonly onOutcome: (isConfirmed: boolean) => void;
 }
@@ -19,7 +19,7 @@ interface Item {
   /** Undefined once the source has the acknowledgement. */
   acknowledge: (() => void) | undefined;
   /** The session whose answer it waits for. */
-  sentTo: Session | undefined;
+  sentTo: ShovelSession | undefined;
   /** Why it was last refused. */
   refusal: string | undefined;
   /** A session failed while it was unconfirmed. */
@@ -36,7 +36,7 @@ export class Transfer {
   readonly #items = new Set<Item>();
   /** The exchanges and keys with a refused message. Later messages for them wait behind it. */
   readonly #heldRoutes = new Set<string>();
-  #destination: Session | undefined;
+  #destination: ShovelSession | undefined;
   #isFlushDue = false;
   /** A message that the source will deliver again. It is kept to find out when the destination takes messages. */
   #probe: Item | undefined;
@@ -112,7 +112,7 @@ export class Transfer {
     if (this.#destination !== undefined && this.#probe === undefined) this.#onReady?.();
   }
 
-  attach(destination: Session): void {
+  attach(destination: ShovelSession): void {
     this.#destination = destination;
     this.#checkReady();
     this.#flushSoon();
@@ -145,14 +145,14 @@ export class Transfer {
     });
   }
 
-  #flush(destination: Session): void {
+  #flush(destination: ShovelSession): void {
     for (const item of this.#items) {
       if (item.sentTo === undefined) this.#send(item, destination);
       if (item.isSuspect && item.sentTo !== undefined) return;
     }
   }
 
-  #send(item: Item, destination: Session): void {
+  #send(item: Item, destination: ShovelSession): void {
     let { message } = item;
     let isCircling: boolean;
     try {

@@ -4,7 +4,7 @@ import { OVER_BUDGET_TEXT, type BodyClaim } from '../../../base/body-budget.js';
 import { realTime, type Timer } from '../../../base/clock.js';
 import { holderOf } from '../../../base/memory/holder.js';
 import { dropsConnection } from '../../../core/ports/faults.js';
-import type { Session as KitSession, SessionContext } from '../../kit/hosting/protocol.js';
+import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
 import { needsReconnect } from '../../kit/reconnect.js';
 import { failureCauseOf, isInternalError, mqttErrorOf } from '../errors.js';
 import type { Shared } from '../shared.js';
@@ -38,7 +38,7 @@ const REASON_LENGTH_MAX = 500;
 type Operation = (peer: Peer, packet: Packet) => Promise<void> | undefined;
 
 /** Reads the packets of one client and runs them in order. */
-export class Connection implements KitSession, PeerConnection {
+export class Connection implements Session, PeerConnection {
   readonly context: SessionContext;
   readonly shared: Shared;
   readonly output: Output;
@@ -169,7 +169,7 @@ export class Connection implements KitSession, PeerConnection {
     if (this.#heldFor === undefined) this.#read();
   }
 
-  describe(): ReturnType<KitSession['describe']> {
+  describe(): ReturnType<Session['describe']> {
     const { peer } = this;
     if (peer === undefined) return { consumes: [] };
     const channels = peer.session.listSubscriptions().map((one) => {

@@ -4,7 +4,7 @@ import type { ProtocolClient } from '../../kit/access/clients.js';
 import { connectionOf } from '../../../transport/net/consumer-connection.js';
 import type { DirectCopy } from '../publishing/copies.js';
 import type { Link } from '../sessions/link.js';
-import type { Session } from '../sessions/session.js';
+import type { MqttSession } from '../sessions/session.js';
 import { topicChannel } from '../topics/names.js';
 import { encodeAcknowledgement, encodePublish, type OutgoingPublish } from '../wire/encode.js';
 import type { Acknowledgement, Connect, Publish } from '../wire/packets.js';
@@ -28,7 +28,7 @@ const ALIASED_LENGTH_MAX = 1024;
 /** A client whose CONNECT has been accepted, with what it has asked for. */
 export class Peer implements Link {
   readonly connection: PeerConnection;
-  readonly session: Session;
+  readonly session: MqttSession;
   /** As the client knows it. Its session's id may also name the user. */
   readonly clientId: string;
   readonly client: ProtocolClient;
@@ -43,7 +43,7 @@ export class Peer implements Link {
 
   constructor(
     connection: PeerConnection,
-    session: Session,
+    session: MqttSession,
     client: ProtocolClient,
     { clientId, properties, isBridge }: Connect,
   ) {

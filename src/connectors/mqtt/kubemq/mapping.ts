@@ -11,7 +11,7 @@ import { DirectCopy } from '../publishing/copies.js';
 import type { Subscription } from '../publishing/subscriber.js';
 import type { Will } from '../publishing/wills.js';
 import type { Link } from '../sessions/link.js';
-import type { Session } from '../sessions/session.js';
+import type { MqttSession } from '../sessions/session.js';
 import type { SourceOptions } from '../sessions/source.js';
 import type { Mapping } from '../sessions/subscriptions.js';
 import { hasWildcards, matcherOf, parseFilter } from '../topics/filters.js';
@@ -28,7 +28,7 @@ const EVENTS_PER_READ = 100;
 
 /** The client that publishes. Replies go to the connection that its session has when they arrive. */
 interface Sender extends Pick<Link, 'client' | 'clientId'> {
-  readonly session: Session;
+  readonly session: MqttSession;
 }
 
 const unsupported = (text: string): MqttError => new MqttError(REASON.implementationSpecificError, text);
@@ -37,7 +37,7 @@ const unsupported = (text: string): MqttError => new MqttError(REASON.implementa
 export class KubeMqMapping implements Mapping {
   readonly #parts: Parts;
   /** The functions that end a connected session's subscriptions to events and logs, by filter. */
-  readonly #running = new WeakMap<Session, Map<string, () => void>>();
+  readonly #running = new WeakMap<MqttSession, Map<string, () => void>>();
   #pendingRequests = 0;
 
   constructor(parts: Parts) {
@@ -109,7 +109,11 @@ export class KubeMqMapping implements Mapping {
     return kind === 'queue' ? 1 : 0;
   }
 
-  async start(session: Session, link: Link, subscription: Subscription): Promise<SourceOptions | undefined> {
+  async start(
+    session: MqttSession,
+    link: Link,
+    subscription: Subscription,
+  ): Promise<SourceOptions | undefined> {
     const { config } = this.#parts;
     const { group = '', filter } = parseFilter(subscription.filter);
     if (filter.startsWith(REPLY_PREFIX)) return undefined;
@@ -140,7 +144,7 @@ export class KubeMqMapping implements Mapping {
     return undefined;
   }
 
-  stop(session: Session, filter?: string): void {
+  stop(session: MqttSession, filter?: string): void {
     const running = this.#running.get(session);
     for (const key of filter === undefined ? [...(running?.keys() ?? [])] : [filter]) {
       running?.get(key)?.();

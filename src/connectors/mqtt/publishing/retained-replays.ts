@@ -2,7 +2,7 @@ import { realTime } from '../../../base/clock.js';
 import { Slice, type Steps } from '../../../base/slices.js';
 import type { Parts } from '../parts.js';
 import type { Link } from '../sessions/link.js';
-import type { Session } from '../sessions/session.js';
+import type { MqttSession } from '../sessions/session.js';
 import type { Publisher } from './publisher.js';
 import { qosFor, type Subscription } from './subscriber.js';
 
@@ -20,7 +20,7 @@ interface Cursor {
 
 interface Replay {
   readonly link: Link;
-  readonly session: Session;
+  readonly session: MqttSession;
   /** By filter, so that a client which repeats a subscription starts it again instead of adding work. */
   readonly cursors: Map<string, Cursor>;
   readonly slice: Slice;
@@ -40,7 +40,7 @@ export class RetainedReplays {
   }
 
   /** Resolves when all are sent, or when the rest must wait for the client, whose acknowledgements and pings are then read meanwhile. */
-  async send(link: Link, session: Session, subscriptions: readonly Subscription[]): Promise<void> {
+  async send(link: Link, session: MqttSession, subscriptions: readonly Subscription[]): Promise<void> {
     if (subscriptions.length === 0) return;
     const running = this.#running.get(link);
     const replay = running ?? { link, session, cursors: new Map<string, Cursor>(), slice: new Slice() };

@@ -2,10 +2,10 @@
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Subscription } from '../publishing/subscriber.js';
 import type { Queues } from '../store/queues.js';
-import type { Session, SessionRecord } from './session.js';
+import type { MqttSession, SessionRecord } from './session.js';
 
 /** The messages of a shared subscription that a former member has been sent, and that nobody has settled. They stay in the shared queue. */
-export interface Claim {
+export interface ShareClaim {
   /** The subscription that has ended. Its options apply if the messages are sent again. */
   readonly subscription: Subscription;
   readonly sequences: Set<number>;
@@ -20,7 +20,7 @@ export function claimKey(channel: ChannelName): string {
 
 /** The claims of all sessions, by shared queue. Each session holds its own, and stores them in its record. */
 export class Claims {
-  readonly #holders = new Map<ChannelName, Set<Session>>();
+  readonly #holders = new Map<ChannelName, Set<MqttSession>>();
   readonly #queues: Queues;
   readonly #onUnclaimed: (channel: ChannelName) => void;
 
@@ -48,7 +48,7 @@ export class Claims {
   }
 
   add(
-    session: Session,
+    session: MqttSession,
     channel: ChannelName,
     subscription: Subscription,
     sequences: readonly number[],
@@ -57,11 +57,15 @@ export class Claims {
     const earlier = session.claims?.get(channel)?.sequences ?? [];
     session.claims ??= new Map();
     session.claims.set(channel, { subscription, sequences: new Set([...earlier, ...sequences]) });
-    this.#holders.set(channel, (this.#holders.get(channel) ?? new Set<Session>()).add(session));
+    this.#holders.set(channel, (this.#holders.get(channel) ?? new Set<MqttSession>()).add(session));
   }
 
   /** Claims what an earlier connection may have been sent, and this one has not got again yet. Returns whether there is any. */
-  async addReturned(session: Session, channel: ChannelName, subscription: Subscription): Promise<boolean> {
+  async addReturned(
+    session: MqttSession,
+    channel: ChannelName,
+    subscription: Subscription,
+  ): Promise<boolean> {
     const returned: number[] = [];
     for await (const page of this.#queues.pagesOf(channel, { state: 'ready', after: 0 })) {
       for (const { sequence, attempt } of page) if (attempt > 0) returned.push(sequence);
@@ -92,7 +96,7 @@ export class Claims {
     }
   }
 
-  end(session: Session, channel: ChannelName): void {
+  end(session: MqttSession, channel: ChannelName): void {
     if (session.claims?.delete(channel) !== true) return;
     session.deliveries?.cancel(claimKey(channel));
     const holders = this.#holders.get(channel);

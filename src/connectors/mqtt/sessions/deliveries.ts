@@ -12,7 +12,7 @@ import { deleteState, putState } from '../store/state-map.js';
 import { FIRST_FAILURE, MqttError, protocolError, REASON } from '../wire/reasons.js';
 import type { Link } from './link.js';
 import { ownPacketId, SharedPacketIds } from './packet-ids.js';
-import type { Session } from './session.js';
+import type { MqttSession } from './session.js';
 import { Source, type Pending, type SourceOptions } from './source.js';
 import { requeue } from '../../../core/lease-ends.js';
 
@@ -30,7 +30,7 @@ export const OWN_QUEUE = '';
 /** Sends queued messages over one connection, within its Receive Maximum, and runs the sender's side of QoS 1 and 2 (section 4.3). */
 export class Deliveries {
   readonly #parts: Parts;
-  readonly #session: Session;
+  readonly #session: MqttSession;
   readonly #link: Link;
   readonly #sources = new Map<string, Source>();
   /** By packet identifier. */
@@ -45,7 +45,7 @@ export class Deliveries {
   #hasEnded = false;
   #isStopped = false;
 
-  constructor(parts: Parts, session: Session, link: Link) {
+  constructor(parts: Parts, session: MqttSession, link: Link) {
     this.#parts = parts;
     this.#session = session;
     this.#link = link;

@@ -5,7 +5,7 @@ import { nameOf } from '../../../core/access/principal.js';
 import { meetsNeeds } from '../../kit/access/declarations.js';
 import { MQTT_RIGHTS } from '../topics/declarations.js';
 import { parseFilter } from '../topics/filters.js';
-import type { Session } from './session.js';
+import type { MqttSession } from './session.js';
 import type { Sessions } from './sessions.js';
 
 /** The id of the session that a CONNECT opens. */
@@ -21,7 +21,7 @@ export function sessionIdOf(sessions: Pick<Sessions, 'get'>, client: Client, cli
 }
 
 /** A session that was declared without a user goes to one who could have made its subscriptions. */
-function mayAdopt(client: Client, session: Session): boolean {
+function mayAdopt(client: Client, session: MqttSession): boolean {
   return session
     .listSubscriptions()
     .every(({ filter }) => meetsNeeds(client, MQTT_RIGHTS.subscribe.each.filter, parseFilter(filter).filter));

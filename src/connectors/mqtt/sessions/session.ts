@@ -4,7 +4,7 @@ import type { Subscriber, Subscription } from '../publishing/subscriber.js';
 import type { Will } from '../publishing/wills.js';
 import { sessionChannel } from '../topics/names.js';
 import type { Qos } from '../wire/packets.js';
-import type { Claim } from './claims.js';
+import type { ShareClaim } from './claims.js';
 import type { Deliveries } from './deliveries.js';
 import type { Link } from './link.js';
 
@@ -39,7 +39,7 @@ function toStored({ subscriber: _, ...options }: Subscription): StoredSubscripti
 export type Exchange = 'received' | 'released';
 
 /** The state of one client id (section 4.1). Its collections are created when they are first needed, because most connections are idle. */
-export class Session implements Subscriber {
+export class MqttSession implements Subscriber {
   readonly clientId: string;
   readonly channel: ChannelName;
   readonly incarnation: string;
@@ -55,7 +55,7 @@ export class Session implements Subscriber {
   /** By filter. */
   subscriptions: Map<string, Subscription> | undefined;
   /** By shared queue. Only `Claims` changes them. */
-  claims: Map<ChannelName, Claim> | undefined;
+  claims: Map<ChannelName, ShareClaim> | undefined;
   received: Set<number> | undefined;
   released: Set<number> | undefined;
   /** Set from the CONNACK until the connection ends. */

@@ -8,7 +8,7 @@ import { deleteState } from '../store/state-map.js';
 import { sessionChannel } from '../topics/names.js';
 import { MqttError, REASON } from '../wire/reasons.js';
 import type { Link } from './link.js';
-import { Session, type SessionRecord } from './session.js';
+import { MqttSession, type SessionRecord } from './session.js';
 import type { Subscriptions } from './subscriptions.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
 
@@ -26,7 +26,7 @@ export interface OpenRequest {
   readonly audit: Pick<Client, 'noteChange' | 'noteRefusal'>;
   readonly will: Will | undefined;
   /** Sends the CONNACK. Returns undefined if the connection has ended meanwhile. */
-  readonly accept: (session: Session, isPresent: boolean) => Link | undefined;
+  readonly accept: (session: MqttSession, isPresent: boolean) => Link | undefined;
 }
 
 /** All sessions by client id, from their first CONNECT to their end. */
@@ -34,9 +34,9 @@ export class Sessions {
   readonly #parts: Parts;
   readonly #subscriptions: Subscriptions;
   readonly #wills: Wills;
-  readonly #sessions = new Map<string, Session>();
+  readonly #sessions = new Map<string, MqttSession>();
   /** The sessions of users without rights. They end with their connections, do not count as sessions, and give way to anyone with rights. */
-  readonly #guests = new Set<Session>();
+  readonly #guests = new Set<MqttSession>();
 
   constructor(parts: Parts, subscriptions: Subscriptions, wills: Wills) {
     this.#parts = parts;
@@ -44,11 +44,11 @@ export class Sessions {
     this.#wills = wills;
   }
 
-  get(clientId: string): Session | undefined {
+  get(clientId: string): MqttSession | undefined {
     return this.#sessions.get(clientId);
   }
 
-  list(): readonly Session[] {
+  list(): readonly MqttSession[] {
     return [...this.#sessions.values()];
   }
 
@@ -96,7 +96,7 @@ export class Sessions {
 
   #requireAllowed(
     { clientId, user, hasRights, expirySeconds, audit }: OpenRequest,
-    earlier: Session | undefined,
+    earlier: MqttSession | undefined,
   ): void {
     if (user === undefined) return;
     const refusal = (reason: string): BrokerError => {
@@ -115,7 +115,7 @@ export class Sessions {
   declare(
     clientId: string,
     given: Pick<SessionRecord, 'user' | 'createdBy'> & { readonly expirySeconds?: number | undefined },
-  ): Promise<Session> {
+  ): Promise<MqttSession> {
     const channel = sessionChannel(clientId);
     const { queues, context } = this.#parts;
     return queues.inTurn(channel, async () => {
@@ -147,8 +147,8 @@ export class Sessions {
   }
 
   /** Takes a session from the store. It has no timer until `wait`. */
-  restore(record: SessionRecord): Session {
-    const session = new Session(record);
+  restore(record: SessionRecord): MqttSession {
+    const session = new MqttSession(record);
     const { expirySeconds, user, createdBy, disconnectedAt, firstSequence } = record;
     Object.assign(session, { expirySeconds, user, createdBy, disconnectedAt, firstSequence, hasQueue: true });
     const subscriptions = record.subscriptions.map((options) => ({ ...options, subscriber: session }));
@@ -160,13 +160,13 @@ export class Sessions {
     return session;
   }
 
-  discardWill(session: Session): void {
+  discardWill(session: MqttSession): void {
     if (session.will !== undefined) this.#wills.discard(session.will);
     session.will = undefined;
   }
 
   /** For a session whose connection has ended, also through a restart of the broker. */
-  close(session: Session): void {
+  close(session: MqttSession): void {
     const { queues, context, warn } = this.#parts;
     session.link = undefined;
     this.#subscriptions.stopDelivering(session);
@@ -181,7 +181,7 @@ export class Sessions {
   }
 
   /** Does what is due for a session without a connection, and sets the timer for what comes next. */
-  wait(session: Session): void {
+  wait(session: MqttSession): void {
     const { clock } = this.#parts.context;
     session.timer?.cancel();
     const nextAt = this.#runDue(session);
@@ -190,7 +190,7 @@ export class Sessions {
   }
 
   /** Publishes its will, and resolves when its queue is deleted. A failure is logged, so the caller need not wait. */
-  end(session: Session): Promise<void> {
+  end(session: MqttSession): Promise<void> {
     const { queues, writer, warn } = this.#parts;
     if (session.isEnded) return Promise.resolve();
     this.forget(session);
@@ -212,16 +212,16 @@ export class Sessions {
   }
 
   /** Removes a session from memory alone. Its subscriptions are left to the caller. */
-  forget(session: Session): void {
+  forget(session: MqttSession): void {
     session.isEnded = true;
     session.timer?.cancel();
     this.#sessions.delete(session.clientId);
     this.#guests.delete(session);
   }
 
-  async #create(clientId: string, isDurable: boolean, isGuest = false): Promise<Session> {
+  async #create(clientId: string, isDurable: boolean, isGuest = false): Promise<MqttSession> {
     const { config, context, queues } = this.#parts;
-    const session = new Session({ clientId, incarnation: context.ids.uuid(), isDurable });
+    const session = new MqttSession({ clientId, incarnation: context.ids.uuid(), isDurable });
     await queues.remove(session.channel);
     if (!isGuest && this.#sessions.size - this.#guests.size >= config.maxSessions)
       throw new BrokerError(
@@ -234,7 +234,7 @@ export class Sessions {
   }
 
   /** Returns the time of the next deadline. */
-  #runDue(session: Session): number {
+  #runDue(session: MqttSession): number {
     const { disconnectedAt, expirySeconds, will } = session;
     if (session.isEnded || session.link !== undefined || disconnectedAt === undefined) return Infinity;
     const { clock } = this.#parts.context;
@@ -256,7 +256,7 @@ export class Sessions {
     return endsAt;
   }
 
-  #publishWill(session: Session): void {
+  #publishWill(session: MqttSession): void {
     const { will } = session;
     session.will = undefined;
     if (will !== undefined) this.#wills.publish(will, session);

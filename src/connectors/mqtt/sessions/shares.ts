@@ -12,7 +12,7 @@ import { parseSubscription } from '../topics/filters.js';
 import { SHARE_PREFIX, shareChannel } from '../topics/names.js';
 import type { Qos } from '../wire/packets.js';
 import { Claims, type Claimant } from './claims.js';
-import type { Session } from './session.js';
+import type { MqttSession } from './session.js';
 
 export interface ShareRecord {
   readonly group: string;
@@ -33,7 +33,7 @@ export interface ShareRecord {
 /** A shared subscription: one queue, which the connected members consume together. */
 export class Share implements Subscriber {
   readonly channel: ChannelName;
-  readonly members = new Set<Session>();
+  readonly members = new Set<MqttSession>();
   record: ShareRecord;
 
   constructor(record: ShareRecord) {
@@ -55,7 +55,7 @@ export class Share implements Subscriber {
       : this.hasMember((one) => one.mayRead(may));
   }
 
-  hasMember(test: (session: Session) => boolean): boolean {
+  hasMember(test: (session: MqttSession) => boolean): boolean {
     for (const member of this.members) if (test(member)) return true;
     return false;
   }
@@ -118,7 +118,7 @@ export class Shares {
   }
 
   /** Adds a member in memory. `repair` stores what is missing then. */
-  adopt(group: string, filter: string, member: Session): void {
+  adopt(group: string, filter: string, member: MqttSession): void {
     const share = this.get(group, filter) ?? new Share({ group, filter });
     share.members.add(member);
     this.#activate(share);
@@ -141,7 +141,7 @@ export class Shares {
   }
 
   /** Creates it if it is missing. With a `member`, only the group and the filter of `record` count. */
-  open(record: ShareRecord, member?: Session): Promise<void> {
+  open(record: ShareRecord, member?: MqttSession): Promise<void> {
     const { queues, config } = this.#parts;
     const channel = shareChannel(record.group, record.filter);
     return queues.inTurn(channel, async () => {
@@ -175,7 +175,7 @@ export class Shares {
   }
 
   /** Gives a member that is about to leave its claim. Resolves with the queue, if the member's connection has yet to get some of it. */
-  async claim(member: Session, subscription: Subscription): Promise<ChannelName | undefined> {
+  async claim(member: MqttSession, subscription: Subscription): Promise<ChannelName | undefined> {
     const share = this.of(subscription);
     // Another protocol's queue outlasts the subscription.
     if (share === undefined || this.#parts.queues.isAlias(share.channel)) return undefined;
@@ -185,7 +185,7 @@ export class Shares {
     return (await this.claims.addReturned(member, channel, subscription)) ? channel : undefined;
   }
 
-  leave(share: Share | undefined, member: Session | undefined): void {
+  leave(share: Share | undefined, member: MqttSession | undefined): void {
     if (share === undefined) return;
     if (member !== undefined) share.members.delete(member);
     this.#endIfUnused(share);

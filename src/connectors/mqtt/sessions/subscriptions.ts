@@ -13,7 +13,7 @@ import { requireUsableFilter } from '../topics/usable-filter.js';
 import { claimKey, type Claimant } from './claims.js';
 import { Deliveries, OWN_QUEUE } from './deliveries.js';
 import type { Link } from './link.js';
-import type { Session } from './session.js';
+import type { MqttSession } from './session.js';
 import type { Shares } from './shares.js';
 import type { SourceOptions } from './source.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
@@ -32,9 +32,9 @@ export interface Mapping {
   /** Whether the filter is the mapping's. */
   owns(filter: string): boolean;
   /** Starts to deliver, and rejects if the client may not have the subscription. */
-  start(session: Session, link: Link, subscription: Subscription): Promise<SourceOptions | undefined>;
+  start(session: MqttSession, link: Link, subscription: Subscription): Promise<SourceOptions | undefined>;
   /** Without a filter, it stops all. */
-  stop(session: Session, filter?: string): void;
+  stop(session: MqttSession, filter?: string): void;
 }
 
 /** Changes the subscriptions of sessions, and connects them with the tree and with the queues that they read. */
@@ -50,7 +50,7 @@ export class Subscriptions {
   }
 
   /** Stores a session that has a queue. The caller has the session's turn. */
-  async save(session: Session): Promise<void> {
+  async save(session: MqttSession): Promise<void> {
     const { queues, config } = this.#parts;
     if (!session.hasQueue || session.isEnded) return;
     const { channel } = session;
@@ -73,7 +73,7 @@ export class Subscriptions {
   }
 
   /** Resolves when the subscriptions are stored, with the error of each that was refused. They get no messages until `activate`. */
-  add(session: Session, wanted: readonly Subscription[]): Promise<ReadonlyMap<Subscription, unknown>> {
+  add(session: MqttSession, wanted: readonly Subscription[]): Promise<ReadonlyMap<Subscription, unknown>> {
     return this.#parts.queues.inTurn(session.channel, async () => {
       const { maxSubscriptions } = this.#parts.config;
       const errors = new Map<Subscription, unknown>();
@@ -119,7 +119,7 @@ export class Subscriptions {
   }
 
   /** Resolves when the removal is stored, with whether each filter had a subscription. */
-  remove(session: Session, filters: readonly string[]): Promise<readonly boolean[]> {
+  remove(session: MqttSession, filters: readonly string[]): Promise<readonly boolean[]> {
     return this.#parts.queues.inTurn(session.channel, async () => {
       const before = session.subscriptions;
       const after = (session.subscriptions = new Map(before));
@@ -149,7 +149,7 @@ export class Subscriptions {
   }
 
   /** Makes a stored subscription get messages. */
-  activate(session: Session, subscription: Subscription): void {
+  activate(session: MqttSession, subscription: Subscription): void {
     const { group, filter } = parseSubscription(subscription);
     const isCurrent = !session.isEnded && session.subscriptions?.get(subscription.filter) === subscription;
     if (!isCurrent || this.#mapping?.owns(subscription.filter) === true) return;
@@ -157,7 +157,7 @@ export class Subscriptions {
     else this.#shares.adopt(group, filter, session);
   }
 
-  restoreClaims(session: Session, { claims = [] }: Claimant): void {
+  restoreClaims(session: MqttSession, { claims = [] }: Claimant): void {
     for (const { sequences, ...options } of claims) {
       const { group = '', filter } = parseSubscription(options);
       const subscription = { ...options, subscriber: session };
@@ -166,7 +166,7 @@ export class Subscriptions {
   }
 
   /** With `keepsShares`, the caller loads the shared subscriptions again. */
-  deactivateAll(session: Session, { keepsShares = false } = {}): void {
+  deactivateAll(session: MqttSession, { keepsShares = false } = {}): void {
     for (const one of session.listSubscriptions())
       if (keepsShares) this.#parts.tree.delete(one.filter, session);
       else this.#deactivate(session, one);
@@ -175,7 +175,7 @@ export class Subscriptions {
   }
 
   /** Lets a connected client consume its own queue, and what these subscriptions read. Rejects if it cannot. */
-  async deliver(session: Session, subscriptions: readonly Subscription[]): Promise<void> {
+  async deliver(session: MqttSession, subscriptions: readonly Subscription[]): Promise<void> {
     const { link } = session;
     if (link === undefined) return;
     const own = { broker: this.#parts.reader, leaseMs: 0, channel: session.channel, topic: FOREIGN_TOPIC };
@@ -198,14 +198,14 @@ export class Subscriptions {
   }
 
   /** Sends a client that has reconnected what it has left unacknowledged, unless another member has it by now. */
-  async resumeClaims(session: Session): Promise<void> {
+  async resumeClaims(session: MqttSession): Promise<void> {
     for (const channel of [...(session.claims?.keys() ?? [])]) {
       await this.#parts.queues.inTurn(channel, () => this.#shares.claims.check(channel));
       this.#deliverClaimed(session, channel);
     }
   }
 
-  #deliverClaimed(session: Session, channel: ChannelName): void {
+  #deliverClaimed(session: MqttSession, channel: ChannelName): void {
     const claim = session.claims?.get(channel);
     if (claim === undefined || session.link === undefined) return;
     this.#consume(session, claimKey(channel), {
@@ -227,13 +227,13 @@ export class Subscriptions {
   }
 
   /** For a connection that has ended. */
-  stopDelivering(session: Session): void {
+  stopDelivering(session: MqttSession): void {
     session.deliveries?.stop();
     session.deliveries = undefined;
     this.#mapping?.stop(session);
   }
 
-  #consume(session: Session, key: string, options: SourceOptions): void {
+  #consume(session: MqttSession, key: string, options: SourceOptions): void {
     const link = session.link as Link;
     const deliveries = (session.deliveries ??= new Deliveries(this.#parts, session, link));
     deliveries.consume(key, options, (reason) => {
@@ -256,7 +256,11 @@ export class Subscriptions {
       );
   }
 
-  async #prepare(session: Session, wanted: Subscription, replaced: Subscription | undefined): Promise<void> {
+  async #prepare(
+    session: MqttSession,
+    wanted: Subscription,
+    replaced: Subscription | undefined,
+  ): Promise<void> {
     const { filter: text, qos } = wanted;
     if (this.#mapping?.owns(text) === true) return;
     requireUsableFilter(text);
@@ -270,7 +274,7 @@ export class Subscriptions {
   }
 
   /** A session of the configuration joins the group that it names. */
-  #ownGroup({ link, createdBy }: Session, group: string, filter: string): string | undefined {
+  #ownGroup({ link, createdBy }: MqttSession, group: string, filter: string): string | undefined {
     const client =
       link?.client ??
       (createdBy === undefined ? undefined : this.#parts.context.clients.clientOf(createdBy, NO_HOST));
@@ -278,7 +282,7 @@ export class Subscriptions {
     return joined === group ? undefined : joined;
   }
 
-  #deactivate(session: Session, subscription: Pick<Subscription, 'filter' | 'ownGroup'>): void {
+  #deactivate(session: MqttSession, subscription: Pick<Subscription, 'filter' | 'ownGroup'>): void {
     const text = subscription.filter;
     const { group, filter } = parseSubscription(subscription);
     session.deliveries?.cancel(text);
