@@ -160,6 +160,23 @@ describe('reading', () => {
     expect(Buffer.from(await open.journal.read(positions[0]!, 3)).toString()).toBe('bbb');
   });
 
+  it('keeps few of the newest entries in memory while its readers keep up, and all once one has lagged', async () => {
+    store = new TestStore({ extentBytes: 64 << 20, freshBytesMax: 16 << 20 });
+    const { journal } = await store.open();
+    const entry = entryOf('b'.repeat(1 << 20));
+    const writeAndRead = async (): Promise<number> => {
+      const positions: number[] = [];
+      while (positions.length < 7) {
+        positions.push(journal.append(entry.slice(), true));
+        await journal.flush();
+        expect(journal.peek(positions.at(-1)!, 10)).toBeDefined();
+      }
+      return positions[0]!;
+    };
+    expect(journal.peek(await writeAndRead(), 10)).toBeUndefined();
+    expect(journal.peek(await writeAndRead(), 10)).toBeDefined();
+  });
+
   it('reuses the memory of blocks that were only borrowed, and never that of bytes which it has given away', async () => {
     store = new TestStore({ extentBytes: 64 << 20, freshBytesMax: 1, readCacheBytesMax: 8 << 20 });
     const { journal } = await store.open();

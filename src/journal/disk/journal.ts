@@ -15,6 +15,7 @@ import { Checkpoints } from './checkpoints.js';
 import type { DirectoryLock, FileLayer } from './files/file-layer.js';
 import { raiseFormat } from './format.js';
 import { Reader } from './read/reader.js';
+import { ReadDemand } from '../recent/read-demand.js';
 import { RecentBytes } from '../recent/recent-bytes.js';
 import { damageError, scanLog, settleLog } from './recovery/recovery.js';
 import { RECOVERY_RESERVE_BYTES_MAX, RecoveryReserve } from './write/recovery-reserve.js';
@@ -93,7 +94,7 @@ export class DiskJournal implements Journal {
     const { directory, files, extentBytes, epoch, log, clock, minFreeBytes } = parts;
     this.extentBytes = extentBytes;
     this.#segments = new SegmentStore({ directory, files, extentBytes, epoch, sparesMax: SPARES_MAX, log });
-    this.#recent = new RecentBytes(parts.freshBytesMax, this.#arenas);
+    this.#recent = new RecentBytes(parts.freshBytesMax, this.#arenas, new ReadDemand());
     this.#reader = new Reader(
       new VerifiedReads({ segments: this.#segments, files, directory }),
       this.#recent,
@@ -361,7 +362,7 @@ export class DiskJournal implements Journal {
     if (writtenBytes - this.#cachesReleased.bytes < RECENT_BYTES_AT_REST) {
       this.#recent.trim(this.#writer?.synced ?? 0, RECENT_BYTES_AT_REST);
       this.#arenas.releaseSpares();
-    }
+    } else this.#arenas.releaseUnusedSpares();
     this.#cachesReleased = { at: now, bytes: writtenBytes };
   }
 

@@ -1,5 +1,6 @@
 import type { Position } from '../../core/ports/journal.js';
 import { isWorthCopying, type Arenas, type ArenaUse } from './arenas.js';
+import type { ReadDemand } from './read-demand.js';
 import { copyOf, isCopied } from './views.js';
 
 /**
@@ -22,6 +23,7 @@ const GONE_KEPT_MIN = 64;
 export class RecentBytes {
   readonly #bytesMax: number;
   readonly #arenas: Arenas;
+  readonly #demand: ReadDemand | undefined;
   #runs: Run[] = [];
   /** The runs before this index were evicted. The array is compacted when they are more than half of it. */
   #first = 0;
@@ -29,7 +31,9 @@ export class RecentBytes {
   #hint = GONE;
   #newest = GONE;
 
-  constructor(bytesMax: number, arenas: Arenas) {
+  /** With `demand`, it keeps less than `bytesMax` while its readers keep up. */
+  constructor(bytesMax: number, arenas: Arenas, demand?: ReadDemand) {
+    this.#demand = demand;
     this.#bytesMax = bytesMax;
     this.#arenas = arenas;
   }
@@ -56,7 +60,8 @@ export class RecentBytes {
   /** Evicts the oldest runs that exceed the size limit, but only those that end at or before `written`. */
   trim(written: Position, bytesMax = this.#bytesMax): void {
     const runs = this.#runs;
-    const keptFrom = endOf(this.#newest) - bytesMax;
+    const end = endOf(this.#newest);
+    const keptFrom = end - Math.min(bytesMax, this.#demand?.bytesAt(end) ?? Infinity);
     while (this.#first < runs.length) {
       const oldest = runs[this.#first] as Run;
       if (oldest.start >= keptFrom || endOf(oldest) > written) break;
@@ -97,6 +102,7 @@ export class RecentBytes {
 
   /** Returns the bytes at [position, position + length) if they lie within one run. The caller may keep them unless `isBorrowed`. */
   view(position: Position, length: number, isBorrowed = false): Uint8Array | undefined {
+    this.#demand?.noteRead(position, endOf(this.#newest));
     let run = this.#hint;
     if (position < run.start || position >= endOf(run)) {
       if (position < (this.#runs[this.#first]?.start ?? Infinity)) return undefined;
