@@ -62,7 +62,10 @@ export interface Coordinator {
   acquire(name: string): Promise<AcquiredLeadership | undefined>;
   /** The leader of `name`, if any. */
   leaderOf(name: string): Promise<Member | undefined>;
-  /** For how long another member is expected to keep `name`, unless it resigns or leaves. Asks nobody, and is 0 if in doubt. */
+  /**
+   * For how long another member is expected to keep the leadership of `name`, unless it resigns or leaves. The answer comes
+   * from local state, and is 0 if in doubt.
+   */
   ledForMs?(name: string): number;
   close(): Promise<void>;
 }

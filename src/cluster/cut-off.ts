@@ -2,7 +2,10 @@ import type { Clock, Timer } from '../base/clock.js';
 import { within } from '../base/within.js';
 import type { Coordinator } from './contract.js';
 
-/** NATS needs up to ten seconds for an election, and the node must have had time to try another server. */
+/**
+ * The shortest time without a node lease after which a node counts as cut off. NATS needs up to ten seconds for an election,
+ * and the node must have had time to try another server.
+ */
 const CUT_OFF_MS_MIN = 15_000;
 const CUT_OFF_LEASES = 7.5;
 const POLL_MS = 1_000;
@@ -27,7 +30,7 @@ export function watchForCutOff(
   let expiredMs = 0;
   const poll = (): void => {
     expiredMs = coordinator.hasLease === false ? expiredMs + POLL_MS : 0;
-    // The last renewal was one lease before it expired.
+    // Add one lease to the time, because the last successful renewal was that long before the lease expired.
     if (leaseMs + expiredMs < limitMs) timer = clock.after(POLL_MS, poll);
     else cutOff(`This node could not write to NATS for ${Math.round(limitMs / 1000)} s`);
   };
@@ -36,8 +39,9 @@ export function watchForCutOff(
 }
 
 /**
- * Waits until partitions have closed, but not for long without a node lease. A replay or a checkpoint would repeat its requests for
- * minutes. It ends with the connection to NATS, and the next leader fences it as after a crash.
+ * Waits until the partitions have closed, but gives up after `CLOSE_MS_MAX` without a node lease. A replay or a checkpoint
+ * would otherwise repeat its requests for minutes. That work ends when the connection to NATS closes, and the next leader
+ * fences it as after a crash.
  */
 export async function closedOrCutOff(
   { coordinator, clock }: Omit<CutOffParts, 'leaseMs'>,

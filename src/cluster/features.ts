@@ -21,9 +21,9 @@ const NODE_FEATURES = [
   'catalog.resume',
   'clock',
   'site.unwanted',
-  // It writes to a member's witness before it ends that member's term.
+  // The node writes to a member's witness before it ends that member's term.
   'lease.witness',
-  // It routes a dead letter again whose target was deleted on its way.
+  // The node routes a dead letter again if its target was deleted while it was in transit.
   'outbox.routing',
 ] as const;
 
@@ -47,7 +47,7 @@ export function membersWithout(coordinator: Coordinator, feature: string): reado
   return coordinator.members().filter((one) => one.id !== coordinator.self.id && !announces(one, feature));
 }
 
-/** A node whose first heartbeat has not arrived does not count. */
+/** Whether all other nodes announce the feature. A node whose first heartbeat has not arrived does not count. */
 export function isOnAllNodes(coordinator: Coordinator, feature: string): boolean {
   return membersWithout(coordinator, feature).every(({ about }) => about === undefined);
 }

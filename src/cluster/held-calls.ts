@@ -1,10 +1,13 @@
 import type { Clock, Timer } from '../base/clock.js';
 import { BrokerError } from '../core/errors.js';
 
-/** How long a call waits for a leader or a current catalog. It outlasts an election of NATS, and a node that is cut off restarts sooner. */
+/**
+ * The least time that a call waits for a leader or a current catalog. It is longer than an election in NATS, and longer than
+ * a node that is cut off takes to restart.
+ */
 const LEADER_WAIT_MS_MIN = 30_000;
 const LEADER_WAIT_LEASES = 15;
-/** The same for a call whose caller can do without it, or tries again by itself. */
+/** The wait of a call whose caller can do without the answer, or tries again by itself. */
 export const BRIEF_WAIT_MS = 3_000;
 /** The most calls that one `HeldCalls` can hold. */
 const HELD_CALLS_MAX = 100_000;
@@ -29,7 +32,7 @@ export function waitLeftMs(patience: Patience, waitedMs: number, waitMs = patien
 export interface WaitOptions {
   /** Replaces the usual time. It may be Infinity. */
   readonly waitMs?: number | undefined;
-  /** Only for a call whose result may be undefined, which it is if the signal ends the wait. */
+  /** Ends the wait, and resolves the call with undefined. Use it only for a call whose result type allows undefined. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -68,7 +71,7 @@ export class HeldCalls {
         else reject(new BrokerError('unavailable', this.#why));
       };
       let timer: Timer | undefined;
-      // It waits in steps, to notice a stop.
+      // Wait in steps, so that the wait is shortened if this node begins to stop.
       const wait = (waitedMs: number): void => {
         const stepMs = Math.min(BRIEF_WAIT_MS, waitLeftMs(this.#patience, waitedMs, waitMs));
         if (stepMs > 0) timer = this.#patience.clock.after(stepMs, () => wait(waitedMs + stepMs));

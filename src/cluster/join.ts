@@ -6,7 +6,10 @@ import { pause } from './held-calls.js';
 const RETRY_MS = 500;
 /** The pause doubles up to this while a starting node waits for NATS. */
 const RETRY_MS_MAX = 4_000;
-/** One minute. NATS servers whose leader was cut off and has returned may need most of that for their election. */
+/**
+ * The attempts take one minute in all. NATS servers whose leader was cut off and has returned may need most of that for
+ * their election.
+ */
 const ATTEMPTS_MAX = 120;
 
 /** No NATS server answered. The address may be wrong, or the servers may not have started yet. */
@@ -47,7 +50,7 @@ export async function joinWithRetries<T>(
       return await join(attempt > 1);
     } catch (error) {
       if (isFinal(error, attempt, options) || isCancelled()) throw error;
-      // A node that has served before returns as quickly as it can.
+      // Back off only at the first start. A node that has served before must return as quickly as it can.
       const backsOff = waitsForNats && !isPatient;
       const retryInMs = backsOff ? Math.min(RETRY_MS * 2 ** (attempt - 1), RETRY_MS_MAX) : RETRY_MS;
       log.warn('Failed to join the cluster; retrying', { error: String(error), attempt, retryInMs });

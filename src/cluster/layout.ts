@@ -30,7 +30,7 @@ export function layoutOf(
     // With one partition, only the role says who leads.
     const { role, epoch: controllerEpoch } = controllerReportOf(member);
     const controller = role === 'owner' ? [{ partition: CONTROLLER, epoch: controllerEpoch }] : [];
-    // A former leader's last heartbeat may still claim a partition.
+    // Take the highest epoch, because a former leader's last heartbeat may still list the partition.
     for (const { partition, epoch } of [...controller, ...reportOf(member).owns])
       if (epoch > (leaders.get(partition)?.epoch ?? 0)) leaders.set(partition, { id, epoch });
   }

@@ -73,7 +73,10 @@ export interface NodeParts {
   readonly openBroker?: typeof openBroker;
   /** The clock for message timestamps and deadlines. */
   readonly clock: Clock;
-  /** Only its caller moves `clock`, so no lease runs out while a call waits. A move then ends the leases at once, as on one node. */
+  /**
+   * Whether `clock` moves only when its caller advances it. No lease can then run out while a call waits, so advancing the
+   * clock ends the due leases at once, as on one node.
+   */
   readonly isClockManual: boolean;
   /** The clock for node leases and for calls between nodes. */
   readonly clusterClock: Clock;
@@ -160,7 +163,8 @@ export class ClusterNode {
     const partitionOf = (partition: number): OwnPartition | undefined => own.get(partition);
     const routes = new Routes({ ...shared, links, own: partitionOf, translators: extensions.translators });
     this.#routes = routes;
-    // The controller may be open before the connectors start, and a message that reached it then would miss its fan-out.
+    // Serve no other node until the connectors have registered their extensions. The controller may be open earlier, and a
+    // message that reached it then would miss its fan-out.
     const served = (partition: number): OwnPartition | undefined =>
       this.#hasExtensions ? own.get(partition) : undefined;
     this.#unserve = servePartitions({

@@ -56,7 +56,10 @@ export interface Broker {
   send(messages: readonly OutgoingMessage[], options?: SendOptions): Promise<readonly SendOutcome[]>;
   /** The current resource alarms. Empty while sends are accepted. */
   resourceAlarms(): readonly ResourceAlarm[];
-  /** Why sends are refused. The kind `disk` does not say that: a store that is slow or has no leader raises it too. */
+  /**
+   * Why sends are refused, if they are. The alarm's kind does not tell the reason, because a store that is slow or has no
+   * leader also raises `disk`.
+   */
   resourceAlarm(): string | undefined;
   /**
    * The reason to keep these messages out of a batch with `isShared`: one is for a durable queue that holds too much of the memory.

@@ -192,7 +192,8 @@ export class BrokerLife {
       this.logs.retain(log);
       this.logs.windows.resume(log, this.#inheritsLeases);
     }
-    // Wait a tick: this may dead-letter messages, and routers register only once the broker is open.
+    // Start dispatch and housekeeping a tick later. Dispatch may dead-letter messages, and routers register only once the
+    // broker is open.
     this.core.timeouts.set(this.core.clock.now(), () => {
       this.queues.dispatcher.serveDirty();
       housekeeping.start();
@@ -349,7 +350,10 @@ export class BrokerLife {
     await Promise.all([...purges, this.flush()]);
   }
 
-  /** Corrects the times that outlast `empty`, which must follow: until then, the times in a log are out of order. */
+  /**
+   * Corrects the stored times after the clock was set back. `empty` must follow, because until then the times in a log are
+   * out of order.
+   */
   #rewind(ms: number): void {
     const now = this.core.clock.now();
     for (const log of this.logs.byId.values()) log.lastStoredAt = Math.min(log.lastStoredAt, now);
@@ -366,7 +370,10 @@ export class BrokerLife {
     return this.core.journal.flush();
   }
 
-  /** On a full disk, acknowledgements wait in memory. Without this, their messages would come back after the restart. */
+  /**
+   * Flushes into the disk's reserve. On a full disk, acknowledgements wait in memory, and without this flush their messages
+   * would come back after the restart.
+   */
   async #flushIntoReserve(): Promise<void> {
     const { journal } = this.core;
     if (journal.withRoom === undefined || journal.broken) return;

@@ -27,7 +27,7 @@ export async function openBroker(options: BrokerOptions): Promise<OpenBroker> {
 
 let outboxRouter: Promise<typeof OutboxRouter> | undefined;
 
-/** Only partitions with peers have one, and code that is loaded stays in memory. */
+/** Loads the outbox router on first use. Only partitions with peers need the router, and code that is loaded stays in memory. */
 function loadOutboxRouter(): Promise<typeof OutboxRouter> {
   outboxRouter ??= import('./outbox/outbox-router.js').then((loaded) => loaded.OutboxRouter);
   return outboxRouter;

@@ -3,7 +3,7 @@ export interface CallNumber {
   /** Unique to one run of the calling node. */
   readonly session: string;
   readonly number: number;
-  /** The node repeats no call with a lower number. */
+  /** The calling node will not repeat any call whose number is below this. */
   readonly floor: number;
 }
 

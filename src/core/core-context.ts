@@ -66,7 +66,10 @@ export interface CoreLimits {
   readonly groupLocksMax: number;
   /** Message groups with a state, of all queues together. */
   readonly groupStatesMax: number;
-  /** Waiting receives of all queues together. As many calls again may wait for groups, or in locked ones. */
+  /**
+   * Waiting receives of all queues together. The same number of further calls may wait for a free group, or in a locked
+   * group.
+   */
   readonly waitersMax: number;
   /** Consumers of all queues together. */
   readonly consumersMax: number;

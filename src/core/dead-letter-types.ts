@@ -21,7 +21,7 @@ export interface DeadLetterCopy {
   readonly provenance?: Provenance | undefined;
   /** Set by the core in a cluster, for the case that the channel is gone when the copy arrives. */
   readonly routing?: Routing | undefined;
-  /** Set by the core on a copy for a channel whose deletion is being written. It matters only if that write fails. */
+  /** Set by the core on a copy for a channel whose deletion is being written. The copy matters only if the deletion fails. */
   readonly isSpare?: true;
 }
 
@@ -50,7 +50,10 @@ export interface DeadLetter {
 /** Synchronously resolves `rest` of a route `scheme:rest`. Returning no copies drops the message. */
 export interface DeadLetterRouter {
   (rest: string, letter: DeadLetter, isGone?: IsGone): readonly DeadLetterCopy[];
-  /** The present targets of a copy that it has returned earlier. Only a router that chooses among targets has it. */
+  /**
+   * Resolves the route again for a copy that the router returned earlier. Only a router that chooses among targets has this
+   * function.
+   */
   readonly again?: (rest: string, copy: StoredMessage, isGone: IsGone) => readonly DeadLetterCopy[];
   /** Asked when a message of a group expires before other ready ones, in a queue with this route. True expires those too. It must not throw. */
   readonly expiresGroup?: (rest: string) => boolean;

@@ -36,8 +36,8 @@ export const DROP_REASONS = {
 export type DropReason = keyof typeof DROP_REASONS;
 
 /**
- * When a drop is in the list of problems. Somebody has asked for those that never are. A time to live is meant to drop what nobody
- * wants, so it counts only where consumers are working through a backlog.
+ * When a drop appears in the list of problems. `never` is for drops that somebody has asked for. `behind` is for a time to
+ * live, which is meant to drop what nobody wants, and so is a problem only where consumers are working through a backlog.
  */
 export const IS_PROBLEM: Readonly<Record<DropReason, 'always' | 'behind' | 'never'>> = {
   unrouted: 'never',

@@ -75,7 +75,7 @@ export class LocalBroker implements OpenBroker {
   readonly nodeLeases: NodeLeases;
   readonly calls: OpenBroker['calls'];
   readonly #life: BrokerLife;
-  // Of `#life`, one step nearer: every message passes them.
+  // These fields repeat parts of `#life`, to save a lookup on the path of every message.
   readonly #core: CoreContext;
   readonly #queues: QueueService;
   readonly #logs: LogService;

@@ -34,10 +34,13 @@ export interface EncodedMessage extends OutgoingMessage {
   readonly encoded: Uint8Array;
 }
 
-/** Ids of channels that one partition mints with before it reaches those of the next. */
+/** The number of channel ids that each partition has for minting message ids. */
 const CHANNELS_PER_PARTITION = 0x100_0000;
 
-/** What a channel mints ids with: its own id, with the number of its partition in the top eight bits. */
+/**
+ * The number from which a channel mints message ids: the channel's id, with the number of its partition in the top eight
+ * bits.
+ */
 export function mintIdOf(channelId: number, partition: number): number {
   return (channelId + partition * CHANNELS_PER_PARTITION) >>> 0;
 }
@@ -132,7 +135,10 @@ export function encodePackedEvent(
   w.length += length;
 }
 
-/** What sequences of one channel have in common: all but their lowest 24 bits. */
+/**
+ * Consecutive minted ids of one channel differ only in the lowest 24 bits of the sequence, so the text of the rest is
+ * cached.
+ */
 const LOW_IDS = 0x100_0000;
 const HEX_3 = Array.from({ length: 4096 }, (_, value) => value.toString(16).padStart(3, '0'));
 let commonChannel = -1;
@@ -160,7 +166,7 @@ const HEX_BYTES = Buffer.from('0123456789abcdef', 'latin1');
 const commonBytes = Buffer.alloc(COMMON_CHARS);
 let commonInBytes = '';
 
-/** Writes `mintedId` to `target`, without a text on the way. */
+/** Writes the same characters as `mintedId` to `target`, without creating a string for each id. */
 function putMintedId(target: Uint8Array, at: number, channelId: number, sequence: number): void {
   const high = Math.floor(sequence / LOW_IDS);
   if (channelId !== commonChannel || high !== commonHigh) mintedId(channelId, sequence);
@@ -196,7 +202,7 @@ export function originTags(
   return view?.idTag === undefined ? view?.tags : new Map(view.tags).set(view.idTag, message.id);
 }
 
-/** What few messages have beside id and body. */
+/** The optional parts of a message. Most messages have only an id and a body. */
 interface Parts {
   readonly sender: string;
   readonly metadata: string;
@@ -219,7 +225,7 @@ const NO_PARTS: Parts = {
 export class MessageView implements StoredMessage {
   readonly payload: Uint8Array;
   readonly #translators: Translators;
-  /** 0 = not looked into yet. */
+  /** The offset of the body; 0 = the payload has not been parsed yet. */
   #bodyAt = 0;
   #parts: Parts = NO_PARTS;
   #tags: Tags | undefined;

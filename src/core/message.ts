@@ -13,7 +13,10 @@ export interface MessagePolicy {
    * each send took and so reorder messages that are due together. A stored message's policy does not have it.
    */
   readonly dueAt?: number;
-  /** Removed at send time + delay + this; 0 = it is for whoever waits for it then. */
+  /**
+   * The message expires at send time + delay + this. With 0, only a receiver that is already waiting at that time gets the
+   * message.
+   */
   readonly expirationMs?: number;
   /** Deliveries allowed; returned after the last one, it is dead-lettered. Absent: the queue's own rule. */
   readonly maxReceiveCount?: number;
@@ -81,7 +84,7 @@ export interface Provenance {
   readonly isSideCopy?: true | undefined;
 }
 
-/** Use it whether or not events are observed, because drops are always counted. */
+/** Sets `isKept`. Call this whether or not events are observed, because drops are always counted. */
 export function keptBySender(provenance: Provenance | undefined): Provenance {
   return { ...provenance, isKept: true };
 }

@@ -60,7 +60,10 @@ export function hasRoute(broker: BrokerView, queue: ChannelName): boolean {
   return routesFrom(broker, stats.channel).some(({ resolved }) => resolved?.source?.isQueue !== false);
 }
 
-/** Unix ms when a receiver last used a queue: `now` while it is in use, and 0 if none has since its leader started. Sends are no use. */
+/**
+ * Unix ms when a receiver last used a queue: `now` while the queue is in use, and 0 if no receiver has used it since its
+ * leader started. A send does not count as use.
+ */
 export function lastUsedAt(broker: BrokerView, queue: ChannelName, now: number): number {
   if (isInUse(broker, queue)) return now;
   return broker.queueStats(queue, true)?.activity?.lastUsedAt ?? 0;

@@ -11,9 +11,9 @@ export interface QueueStats {
   readonly inFlight: number;
   /** Bytes of all stored messages. */
   readonly bytes: number;
-  /** Of their bodies alone. Absent for another node's queue until its first `refresh`. */
+  /** Bytes of the stored messages' bodies alone. Absent for another node's queue until its first `refresh`. */
   readonly bodyBytes?: number | undefined;
-  /** Of the bodies of the ready messages. Also absent for a queue with named message groups. */
+  /** Bytes of the ready messages' bodies. Absent where `bodyBytes` is absent, and for a queue with named message groups. */
   readonly readyBodyBytes?: number | undefined;
   readonly subChannels: number;
   readonly consumers: number;
@@ -43,7 +43,10 @@ export interface QueueStats {
 }
 
 export interface RefreshOptions {
-  /** Without it, a refresh gives up on a partition that has no leader sooner than other calls do, as a list must. */
+  /**
+   * If false, a refresh gives up sooner than other calls do on a partition that has no leader. A list of channels needs
+   * that.
+   */
   readonly waitsForLeader: boolean;
   /** For the path of a send or a delivery: it does not wait for this node's writes. */
   readonly skipsWrites?: boolean;
@@ -63,7 +66,7 @@ export interface QueueActivity {
   readonly readySince?: number | undefined;
   /** Unix ms when the last receive began; 0 = none since the start. */
   readonly lastReceiveAt: number;
-  /** The same, or when a wait, a consumer or a lock last ended. While a lock is held, it is the present. */
+  /** Like `lastReceiveAt`, or when a wait, a consumer or a lock last ended. While a lock is held, this is the current time. */
   readonly lastUsedAt: number;
   /** The first 100 consumers and waiting receives. */
   readonly receivers: readonly QueueReceiver[];

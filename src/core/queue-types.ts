@@ -222,11 +222,15 @@ export interface SendOptions extends Numbered {
    * Remote messages go to its outbox; their outcomes have sequence 0 and confirm only that the queue exists.
    */
   readonly together?: boolean;
-  /** The send lets stored messages go, so it passes a resource alarm while there is room. Default: whether it has `acks`. */
+  /**
+   * The send frees stored messages, so a resource alarm does not refuse it while there is room. Default: whether the send
+   * has `acks`.
+   */
   readonly isMove?: boolean;
   /**
-   * For a batch of many publishers. A queue that holds too much memory does not fail the send: if it is not durable, it refuses its own
-   * messages as a full queue does, and otherwise it takes them, so ask `memoryRefusal` first. Nor does the batch count as a flood, so send one at a time.
+   * For a batch that holds the messages of many publishers. A queue that holds too much memory does not fail such a send. A
+   * queue that is not durable refuses its own messages, as a full queue does. A durable queue takes its messages, so ask
+   * `memoryRefusal` first. The batch does not count as a flood either, so send one such batch at a time.
    */
   readonly isShared?: boolean;
   /**
@@ -288,7 +292,7 @@ export interface Receiver {
 export type MessageSelector = (message: PeekedMessage) => boolean;
 
 export interface ReceiveRequest extends Receiver {
-  /** It moves messages to another queue, so it also takes those that have reached their delivery limit. */
+  /** The receiver moves messages to another queue, so it also takes messages that have reached their delivery limit. */
   readonly isMove?: boolean | undefined;
   readonly selector?: MessageSelector | undefined;
   /** A queue. Its message groups are included and served round-robin. */
@@ -321,7 +325,7 @@ export interface ConsumerProfile {
   readonly prefetch: number;
   /** Why it takes no messages at the moment, and until when. A consumer that cancels during a pause counts as paused until this ends. */
   readonly pause?: () => { readonly reason: string; readonly until?: number } | undefined;
-  /** For a message that it has taken and set aside: the paused destination that it keeps it for. */
+  /** For a message that the consumer has taken and set aside: the paused destination for which the message is kept. */
   readonly heldFor?:
     | ((sequence: number) => { readonly consumer: string; readonly reason: string } | undefined)
     | undefined;
@@ -353,11 +357,15 @@ export interface ConsumeRequest extends Receiver {
   /** Single active consumer: the first to set this is served, and then the oldest of highest priority. */
   readonly single?: boolean;
   /**
-   * With `single`: it replaces an active consumer of lower priority, which gets no more messages, once that one has settled its own. Among
-   * successors of equal priority, the one with the most credit wins.
+   * With `single`: this consumer replaces an active consumer of lower priority. The active consumer gets no more messages,
+   * and is replaced once it has settled those that it holds. Among successors of equal priority, the consumer with the most
+   * credit wins.
    */
   readonly takesOver?: boolean | undefined;
-  /** It loses its place in the rotation as soon as it has no credit. By default, that happens only if its turn comes meanwhile. */
+  /**
+   * The consumer loses its place in the rotation as soon as it has no credit. By default, it loses its place only if its
+   * turn comes while it has no credit.
+   */
   readonly rejoinsLast?: boolean | undefined;
   readonly perSubChannelMax?: number;
   /** As in `ReceiveRequest`. The groups share the credit. */
@@ -369,7 +377,10 @@ export interface ConsumeRequest extends Receiver {
    * `EarlyEntry`.
    */
   readonly onDeliveries: (deliveries: readonly Delivery[], entry?: Uint8Array) => void;
-  /** In a cluster: it has lost its leader or its link. Calls can overtake it until `sent` resolves, which never rejects. */
+  /**
+   * Called in a cluster when the consumer has lost its leader or its link. Other calls can overtake its new registration
+   * until `sent` resolves. `sent` never rejects.
+   */
   readonly onReattach?: (sent: Promise<void>) => void;
   /** Called when the queue is deleted. No deliveries follow. */
   readonly onCancel: (reason: BrokerError) => void;

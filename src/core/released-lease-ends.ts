@@ -33,7 +33,10 @@ export function flagsOf(end: LeaseEnd): Flags {
   return mayUseUpLimit(end) ? {} : { uncounted: true, wasInterrupted: marksRedelivery(end) };
 }
 
-/** A later release may name a cause that this one lacks. Its flags then decide. */
+/**
+ * The end of a lease, from its cause or else from its flags. The flags also decide if a later release names a cause that
+ * this release lacks.
+ */
 function endOf(given: Flags | LeaseEnd): LeaseEnd {
   if ('cause' in given && LEASE_END_CAUSES.includes(given.cause))
     return 'counting' in given ? { cause: given.cause, counting: given.counting } : { cause: given.cause };

@@ -28,11 +28,14 @@ export interface WindowLease {
   readonly node?: string | undefined;
   readonly durationMs: number;
   readonly endsAt: number;
-  /** An earlier leader gave it, so its expiry is not counted as a delivery. */
+  /** An earlier leader gave this lease, so its expiry is not counted as a delivery. */
   readonly isInherited?: true;
   /** See `WindowLeaseRequest.fetch`. 0.7.0 does not store it. */
   readonly fetch?: number | undefined;
-  /** It has a record's last delivery, and the holder's node has yet to confirm that the holder has got it. */
+  /**
+   * The lease holds a record's last allowed delivery, and the holder's node has yet to confirm that the holder has got the
+   * record.
+   */
   readonly isUnconfirmed?: true | undefined;
 }
 

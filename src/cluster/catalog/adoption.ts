@@ -1,5 +1,5 @@
-// After a loss of the controller, each partition puts its channels back into the catalog. A channel that was created again before
-// that could be placed on another partition than its messages.
+// After a loss of the controller's data, each partition puts its channels back into the catalog. New channels wait until
+// then, because a channel that was created again earlier could be placed on another partition than its messages.
 import type { Clock } from '../../base/clock.js';
 import type { Change, RegistryView } from '../../core/registry/types.js';
 import { pause } from '../held-calls.js';

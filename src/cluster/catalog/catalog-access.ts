@@ -23,7 +23,10 @@ import { CONTROLLER_FENCE } from '../../core/ports/placement.js';
 
 /** How often the controller's leader rechecks an unconfirmed node lease while calls wait for it. */
 const POLL_MS = 50;
-/** How often a new leader compares its catalog in slices, if the old leader's last changes keep arriving. */
+/**
+ * How many times a new leader tries to compare its catalog in slices. A try fails if one of the old leader's last changes
+ * arrives meanwhile.
+ */
 const COMPARISONS_MAX = 3;
 
 export interface CatalogAccessParts extends Omit<CatalogFollowerParts, 'granted'> {
@@ -140,7 +143,11 @@ export class CatalogAccess {
     return this.#controller?.catalogLeader.confirmed();
   }
 
-  /** A leader of any release answers an empty batch like a change. Whatever it refuses it for, the caller may simply ask again. */
+  /**
+   * Resolves when the changes so far are confirmed on all nodes. A follower finds that out by sending an empty batch, which
+   * a leader of any release answers like a change. Every failure becomes `unavailable`, because the caller can simply ask
+   * again.
+   */
   #confirm(): Promise<unknown> {
     const asked = this.isController ? this.pass(async () => this.confirmed()) : this.change([]);
     return asked.catch((cause: unknown) => {
@@ -163,7 +170,8 @@ export class CatalogAccess {
       });
     });
     if (this.#controller !== undefined) return this.#controller.catalogLeader.change(changes);
-    // The catalog leader checks this too, unless it is itself the older node.
+    // Check that all nodes have the features that these changes begin to use. The catalog leader checks this too, unless it
+    // is itself the older node.
     requireOnAllNodes(this.#parts.coordinator, newFeaturesIn(changes, this.catalog.registry));
     const { controller } = this.#follower;
     if (controller === undefined) throw new BrokerError('unavailable', NO_CONTROLLER);
@@ -172,7 +180,8 @@ export class CatalogAccess {
         await this.#parts.links.call(controller, CHANGE_SERVICE, encodeChanges(changes)),
       ) as number[];
     } finally {
-      // The catalog leader does not wait for a follower whose catalog lease has expired.
+      // Wait until this node's catalog is current, and so has the change. The catalog leader does not wait for a follower
+      // whose catalog lease has expired.
       await this.current()?.catch((caught: unknown) => Promise.reject(asUnknown(caught)));
     }
   }

@@ -20,7 +20,7 @@ export interface CatalogFollowerParts {
   readonly catalog: Catalog;
   readonly coordinator: Coordinator;
   readonly bus: Bus;
-  /** The interval between requests that the leader has not fulfilled. */
+  /** The interval at which a request to catch up, or for a lease, is repeated until the leader fulfils it. */
   readonly askMs: number;
   /** Called when a catalog lease is granted. */
   readonly granted: () => void;
@@ -75,7 +75,7 @@ export class CatalogFollower {
   async run(): Promise<void> {
     const { coordinator, clock, log } = this.#parts;
     this.#unwatch = [
-      // The node lease may have returned in a new term.
+      // Check the catalog lease again, because the node lease may have returned in a new term.
       coordinator.watchLeaderships(() => this.#askLater()),
       coordinator.watchReports?.((member) => this.#obeyRevocation(member)),
     ];
@@ -128,7 +128,8 @@ export class CatalogFollower {
       this.#askLater();
       const replace = await this.#readFirstBatch(stream);
       if (this.#connection !== connection || replace?.() !== true) return false;
-      // A node of an earlier release has started after this one, and has won the election on data that needs the migration.
+      // Report a catalog in the old format. That happens if a node of an earlier release started after this node, and won
+      // the election on data that still needs the migration.
       if (!isFinalized(catalog.registry))
         log.error(
           'This node cannot serve until the earlier upgrade is finalized. Run `polymq cluster finalize` on a node of 0.7.0, or stop the nodes of earlier releases',
@@ -149,7 +150,10 @@ export class CatalogFollower {
     }
   }
 
-  /** Undefined if the stream ends first, or the catalog no longer has the version that was just sent. */
+  /**
+   * Reads the leader's first batch, and prepares to apply it. Returns undefined if the stream ends first, or if the catalog
+   * no longer has the version that was sent to the leader.
+   */
   async #readFirstBatch(stream: BusStream): Promise<Replacement | undefined> {
     const { catalog } = this.#parts;
     const { writes } = catalog;
@@ -183,12 +187,13 @@ export class CatalogFollower {
     this.#parts.log.warn(
       "This node has missed a change of definitions, and serves again when it reaches the controller's leader",
     );
-    // The stream may have broken at the other end, and an idle one is probed only every few seconds.
+    // Reconnect at once. The stream may have broken at the leader's end, and an idle stream is probed only every few
+    // seconds.
     if (this.#connection?.hasRequestedLease === true) this.#connection.stream.abort();
     this.#askLater();
   }
 
-  /** The timer stops once the node has a term-scoped lease and no caller waits to catch up. */
+  /** Repeats the requests to the leader on a timer, until the node has a term-scoped lease and no caller waits to catch up. */
   #askLater(): void {
     this.#timer ??= this.#parts.clock.after(this.#parts.askMs, () => {
       this.#timer = undefined;

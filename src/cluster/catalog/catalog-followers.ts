@@ -75,7 +75,8 @@ export class CatalogFollowers {
   }
 
   async #serve(from: Member, stream: BusStream): Promise<void> {
-    // A leader that may have been replaced could take newer changes away from a node that is serving.
+    // Refuse followers while the leadership is in doubt. A leader that has been replaced could overwrite newer changes in
+    // the catalog of a serving node.
     if (!this.#parts.leadership.held || !this.#admits(from)) {
       stream.abort();
       return;
@@ -98,7 +99,10 @@ class FollowerConnection {
   /** The numbers of the batches that were sent and not yet applied, oldest first. See `LeaseHolders.batch`. */
   readonly #unapplied: number[] = [];
   readonly #gone: Deferred<void> = deferred();
-  /** Until the first batch has been encoded: the changes that it must end with. */
+  /**
+   * The changes that are made while the first batch is being sent, and that are appended to it. Undefined once that batch is
+   * encoded.
+   */
   #duringCopy: (readonly Fact[])[] | undefined = [];
   #writing = Promise.resolve();
   #isEnding = false;
@@ -140,7 +144,10 @@ class FollowerConnection {
     }
   }
 
-  /** The catalog changes between the slices. With those changes at its end, the batch describes one moment. */
+  /**
+   * Lists the entries of the differing buckets, and then the changes made meanwhile. The catalog can change between slices,
+   * and with those changes at its end the batch describes a single moment.
+   */
   *#firstBatch(buckets: ReadonlySet<number>): Generator<Fact | undefined> {
     for (const fact of buckets.size === 0 ? [] : this.#parts.catalog.facts())
       yield buckets.has(bucketOf(fact)) ? fact : undefined;
@@ -175,7 +182,7 @@ class FollowerConnection {
     this.#holders.applied(this.id, batch);
   }
 
-  /** After a failure, the follower claims again. */
+  /** Stores the term-scoped lease that the follower asks for, and then grants it. After a failure, the follower asks again. */
   #grant(lease: CatalogLeaseId): void {
     if (this.#isEnding) return;
     this.#holders.enrol(lease).then(

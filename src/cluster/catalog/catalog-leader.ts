@@ -152,7 +152,10 @@ export class CatalogLeader {
     }
   }
 
-  /** A single broker reports the first change of a batch that fails, and callers retry only a lost compare-and-set. */
+  /**
+   * Finds a version conflict among the changes before a failed change. That conflict must be the batch's error, because a
+   * single broker reports the first change that fails, and callers retry only after a version conflict.
+   */
   #conflictIn(changes: readonly Change[]): BrokerError | undefined {
     for (const change of changes) {
       if ((change.do !== 'put' && change.do !== 'remove') || change.expected === undefined) continue;

@@ -51,7 +51,10 @@ export class Catalog {
   #writes = 0;
   /** False until the first complete copy. Until then, the node serves nothing. */
   #isLoaded = false;
-  /** Each notifies the watchers of one slice of the first copy. An interrupted copy leaves them to the next. */
+  /**
+   * The pending notifications of watchers, one for each slice of the first copy. If a copy is interrupted, the next copy
+   * sends them.
+   */
   readonly #unannounced: (() => void)[] = [];
   /** Called when an alias is set or removed. */
   aliasesChanged = (): void => undefined;
@@ -158,7 +161,8 @@ export class Catalog {
   *prepare(facts: Iterable<Fact>, buckets?: ReadonlySet<number>): Steps<Replacement | undefined> {
     let writes = this.#writes;
     const { slices, version } = yield* findDifferences(this, facts, buckets);
-    // Everything differs in the first copy, and nothing relies on it yet, so it is written ahead.
+    // Write the first copy slice by slice, instead of all at once at the end. Every entry differs in that copy, and nothing
+    // relies on the catalog yet.
     for (const slice of this.#isLoaded || slices.length === 1 ? [] : slices.splice(0)) {
       yield;
       if (writes !== this.#writes) return undefined;

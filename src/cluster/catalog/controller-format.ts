@@ -16,7 +16,10 @@ import type { CatalogAccess } from './catalog-access.js';
 import { CHANNEL_KINDS } from './records.js';
 import { SPREADS_BY_DEFAULT } from '../../core/ports/placement.js';
 
-/** An older node that was killed stays a member until its lease is ended. The leader tries this often, four times in each lease. */
+/**
+ * The leader tries to write the features this many times, at four attempts for each node lease. An older node that was
+ * killed blocks the write until its node lease has ended.
+ */
 const ATTEMPTS_MAX = 16;
 const ATTEMPTS_PER_LEASE = 4;
 
@@ -48,7 +51,8 @@ export async function completeFormat(
 ): Promise<void> {
   if (dueChanges(parts, broker, false).length === 0) return;
   try {
-    // The broker runs already. With an empty catalog, it would not find the dead-letter queues of the messages that expire.
+    // Load the catalog now. The broker is already running, and with an empty catalog it would not find the dead-letter
+    // queues of messages that expire.
     if (keySpaceOf(access.catalog.registry) === 1) access.matchJournal(broker);
     const isNew = isEmpty(broker) && (await parts.format.isNew());
     await writeFeatures(parts, broker, isNew);

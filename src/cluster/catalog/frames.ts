@@ -35,7 +35,10 @@ export function frame(kind: (typeof Frame)[keyof typeof Frame], json = ''): Uint
   return Buffer.from(String.fromCharCode(kind) + json);
 }
 
-/** The frames of a batch, one for each slice. `undefined` stands for an entry that was passed over, which is work too. */
+/**
+ * Encodes a batch as frames, one for each slice. `undefined` stands for a skipped entry, which is not sent but counts
+ * towards the slice's work.
+ */
 export function* factFrames(
   facts: Iterable<Fact | undefined>,
   sliceEntries = Infinity,

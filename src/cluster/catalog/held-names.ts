@@ -6,7 +6,10 @@ import type { CatalogAccess } from './catalog-access.js';
 import { HOLD_KIND } from './records.js';
 
 export const HOLD_LIMITS: { readonly ageMs: number } = {
-  /** Any node ends a hold that it has seen for this long. A holder that is only slow then has to check again. */
+  /**
+   * Any node ends a deletion hold that it has seen for this long. If the deleting node was only slow, it must then check its
+   * condition again.
+   */
   ageMs: 5_000,
 };
 
@@ -26,7 +29,10 @@ interface Hold {
   timer: Timer;
 }
 
-/** Follows the catalog's deletion holds. Because they are records, they also bind a partition's next leader. See `DeletionHolds`. */
+/**
+ * Tracks the deletion holds in the catalog. They are stored as registry entries, so they also apply to a partition's next
+ * leader. See `DeletionHolds`.
+ */
 export class HeldNames {
   readonly #parts: HeldNamesParts;
   readonly #byKey = new Map<string, Hold>();
@@ -58,7 +64,8 @@ export class HeldNames {
     try {
       await this.#parts.access.change([{ do: 'put', kind: HOLD_KIND, key, value: names }]);
     } catch (caught) {
-      // A controller that was leaving may have stored it, even if this node has not seen that yet.
+      // Remove the hold in case it was stored. A departing controller may have stored it, even if this node has not seen it
+      // yet.
       void this.#remove(key);
       throw caught;
     }

@@ -6,10 +6,13 @@ import type { Coordinator, MemberAbout } from '../contract.js';
 import { FIRST_CHANNEL_ID } from './records.js';
 import { aboutRevoked, leaseName, leaseReportOf, type CatalogLeaseId } from './term-scoped-lease.js';
 
-/** Every release leaves this kind out of an export. */
+/** The leases are stored under this registry kind, because every release leaves it out of an export. */
 const { kind } = FIRST_CHANNEL_ID;
 const KEY_PREFIX = 'lease.';
-/** Patience is counted in polls, so that a leader that was frozen blames no other node. */
+/**
+ * Waiting time is counted in polls, not by the clock, so that a leader that was itself frozen does not revoke other nodes'
+ * leases.
+ */
 const POLLS_PER_LEASE = 40;
 /** A change waits one node lease for a holder before its lease is revoked, or this many while the holder is loading the catalog. */
 const LOADING_LEASES = 5;
@@ -58,7 +61,10 @@ export class LeaseHolders {
     this.#parts = parts;
   }
 
-  /** Takes over the leases of earlier leaders. The journal lists them all, unless it was lost or restored. Then the heartbeats do. */
+  /**
+   * Takes over the leases that earlier leaders granted. The journal lists them all, unless it was lost or restored, so the
+   * members' heartbeats are read too.
+   */
   inherit(registry: RegistryView): void {
     for (const { serial, term } of this.#parts.coordinator.members().map(leaseReportOf))
       if (term !== undefined) this.#add({ serial, term }, -1);
@@ -67,12 +73,16 @@ export class LeaseHolders {
     queueMicrotask(() => this.#poll());
   }
 
-  /** Resolves when every later leader will know of the lease. The grant must follow all batches so far on the node's stream. */
+  /**
+   * Stores the lease, and resolves when every later leader will know of it. The caller must send the grant after all batches
+   * so far on the node's stream.
+   */
   async enrol(lease: CatalogLeaseId): Promise<void> {
     const holder = this.#add(lease, this.batch);
     for (const other of this.#heldBy(lease.term.id))
       if (other.lease.serial < lease.serial) this.#remove(other);
-    // Without its lease, a node could not serve the consumers that end a memory alarm.
+    // Store the lease even during a resource alarm. Without its lease, a node could not serve the consumers that would end a
+    // memory alarm.
     const record = { do: 'put', kind, key: keyOf(lease), value: lease, passesAlarm: true } as const;
     try {
       await (holder.stored ??= this.#parts.write(record));
@@ -172,7 +182,10 @@ export class LeaseHolders {
     coordinator.announce();
   }
 
-  /** A node that is missing from the member list may just have joined, so only the coordinator can tell. Never rejects. */
+  /**
+   * Removes the holder if the coordinator confirms that its term has ended. The member list cannot show that, because a node
+   * that is missing from it may just have joined. Never rejects.
+   */
   async #removeIfTermEnded(holder: Holder): Promise<void> {
     if (holder.isBeingChecked === true) return;
     holder.isBeingChecked = true;

@@ -1,17 +1,20 @@
-// A channel that the catalog lacks was deleted only if this catalog once had it. A catalog that was lost or restored from an old copy
-// lacks channels too. So each catalog leader numbers the channels that it creates, and stores the count with each creation.
-// See docs/adr/0072.
+// Lets a partition tell a deleted channel from a channel that the catalog has lost. A catalog that was lost, or restored
+// from an old copy, lacks channels that nobody deleted. So each catalog leader numbers the channels that it creates, and
+// stores the count with each creation: a missing channel whose number is within the count was deleted. See docs/adr/0072.
 import type { IdSource } from '../../base/ids.js';
 import type { Change, RegistryView } from '../../core/registry/types.js';
 import { FIRST_CHANNEL_ID } from './records.js';
 
-/** Every release leaves this kind out of an export. */
+/** These records are stored under this registry kind, because every release leaves it out of an export. */
 const { kind } = FIRST_CHANNEL_ID;
 
 /** The number of times that an operator has accepted a loss of the controller's data. It is in the catalog, but not in the journal. */
 export const GENERATION = { kind, key: 'generation' } as const;
 
-/** Batches that write the same count cannot share a commit, so concurrent batches use up to this many series. */
+/**
+ * The most series of one catalog leader. Concurrent batches use different series, because batches that write the same count
+ * cannot share a commit.
+ */
 const SERIES_MAX = 16;
 
 type Registry = Pick<RegistryView, 'get'>;
@@ -56,7 +59,7 @@ export class Series {
     return `${this.#id}:${++this.#count}`;
   }
 
-  /** It must be in the batch that creates the channels. */
+  /** Returns the change that stores the count. It must be in the same batch as the creation of the channels. */
   record(): Change {
     return { do: 'put', kind, key: countKey(this.#id), value: this.#count };
   }

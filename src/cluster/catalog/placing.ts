@@ -2,7 +2,10 @@ import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import { scoreOf } from '../partitions/assignment.js';
 import type { Catalog } from './catalog.js';
 
-/** Places new channels. The controller gets none: every node follows it, and it is never rebalanced. */
+/**
+ * Chooses the partition of each new channel. It avoids the controller, because every node follows that partition, and it is
+ * never rebalanced.
+ */
 export class Placing {
   /** The number of channels in each partition, including those being created. */
   readonly #counts: number[];

@@ -1,13 +1,16 @@
 // A term-scoped lease is a catalog lease that needs no renewal and outlasts the leader that granted it. See docs/adr/0083.
 import type { Coordinator, LeaseTerm, Member, MemberAbout } from '../contract.js';
 
-/** Names a term-scoped lease. A node raises `serial` whenever it gives one up. */
+/** Identifies a term-scoped lease. A node raises `serial` whenever it gives up its lease. */
 export interface CatalogLeaseId {
   readonly serial: number;
   readonly term: LeaseTerm;
 }
 
-/** In a node's heartbeat. It holds no lease with a lower serial, and none at all without a term. */
+/**
+ * What a node's heartbeat says about its term-scoped lease. The node holds no lease with a lower serial, and no lease at all
+ * if `term` is absent.
+ */
 interface LeaseReport {
   readonly serial: number;
   readonly term?: LeaseTerm | undefined;
@@ -21,7 +24,7 @@ export function leaseName({ term, serial }: CatalogLeaseId): string {
   return `${term.id}.${serial}`;
 }
 
-/** In the catalog leader's heartbeat, which also reaches the nodes that the bus does not. */
+/** Lists the revoked leases for the catalog leader's heartbeat, which also reaches the nodes that the bus does not reach. */
 export function aboutRevoked(leases: readonly CatalogLeaseId[]): MemberAbout {
   return leases.length === 0 ? {} : { revokedLeases: leases.map(leaseName).join(' ') };
 }
@@ -41,12 +44,15 @@ export class TermScopedLease {
     this.#coordinator = coordinator;
   }
 
-  /** It stays true while the node lease is in doubt, because no leader stops waiting for this node until the term has ended. */
+  /**
+   * Whether the lease was granted in the current term. This stays true while the node lease is in doubt, because no leader
+   * stops waiting for this node until the term has ended.
+   */
   get isGranted(): boolean {
     return this.#isGranted && this.#isInTerm;
   }
 
-  /** Whether every confirmed change has waited for this node. */
+  /** Whether the lease is granted and the node lease is certain, so that this node has every confirmed change. */
   get holds(): boolean {
     return this.isGranted && this.#coordinator.hasLease !== false;
   }
@@ -55,7 +61,10 @@ export class TermScopedLease {
     return this.#lease?.term.term === this.#coordinator.leaseTerm.term;
   }
 
-  /** The lease to ask for. Undefined without a node lease, whose term may then not be stored yet. */
+  /**
+   * Returns the lease to ask for, or undefined while this node has no node lease, because its term may then not be stored
+   * yet.
+   */
   request(): CatalogLeaseId | undefined {
     if (!this.#isInTerm) this.giveUp();
     if (this.#coordinator.hasLease === false) return undefined;

@@ -69,7 +69,8 @@ export class Translation {
       throw new BrokerError('already-exists', `Channel '${change.channel}' already exists`);
     }
     if (known === undefined || known.partition === CONTROLLER) return change;
-    // The queue's leader accepts messages until it learns of the deletion, so a prior check could lose some.
+    // Refuse `ifEmpty` for a channel on another partition. Its leader accepts messages until it learns of the deletion, so a
+    // check here could lose messages.
     if ((change.do === 'delete-queue' || change.do === 'delete-log') && change.ifEmpty === true)
       throw new BrokerError(
         'precondition',

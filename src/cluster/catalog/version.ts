@@ -1,4 +1,5 @@
-// Nodes compare these digests, so other buckets or hashes need another `RESUME_SERVICE`. See docs/adr/0082.
+// Nodes compare these digests, so a change to the buckets or the hash needs a new name for `CATALOG_SERVICE`. See
+// docs/adr/0082.
 import { hash } from 'node:crypto';
 import { scoreOf } from '../partitions/assignment.js';
 import { subjectOf, type Fact } from './facts.js';

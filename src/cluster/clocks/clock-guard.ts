@@ -34,7 +34,7 @@ export class ClockGuard {
   #problem: 'clock-wrong' | 'clock-no-majority' | undefined;
   /** This machine's clock minus the others'. */
   #offsetMs: number | undefined;
-  /** Whether message time goes back to a time that was confirmed, on this node or on another. */
+  /** Whether message time is derived from a time that the cluster has confirmed, on this node or on another node. */
   #isAgreed = false;
   /** Whether the last majority was against this machine's clock. */
   #wasOutvoted = false;
@@ -91,7 +91,8 @@ export class ClockGuard {
     if (this.#problem !== problem) this.#report(parts);
     if (!this.mayLead && parts.leadsController())
       parts.restart("This node's clock differs from the majority's");
-    // Every deadline in memory would be late by that much.
+    // Restart if message time was set far back, because every deadline in memory would be late by the size of the
+    // correction.
     else if (this.#hasStarted && this.clock.correctionMs < correctionMs - 2 * CLOCK_TOLERANCE_MS)
       parts.restart("This node's time was set back to the cluster's");
   }
@@ -110,7 +111,8 @@ export class ClockGuard {
       if (isClose(nats) && !isKnownWrong) this.#followNats(offsets, aloneSince);
       else this.#dispute(offsets);
     } else if (voters > 1 && agreeing > voters / 2) {
-      // The median may be this node itself, which would hide its distance from the rest.
+      // Report the distance from the agreeing peers only. The median of all clocks may be this node's own, which would hide
+      // that distance.
       this.#offsetMs = Math.round(0 - median(peers.filter((offset) => isClose(offset - middle))));
       this.#followMajority(middle);
     } else if (agreeing < clocks.length) {
@@ -144,7 +146,10 @@ export class ClockGuard {
     clock.expirySuspendedAt ??= clock.now();
   }
 
-  /** The missing answers may still make a majority. They usually come in a moment, so the alert waits. */
+  /**
+   * Waits for the nodes that have not answered, because they may still make a majority. They usually answer in a moment, so
+   * the problem is reported only after `ALONE_MS`.
+   */
   #awaitAnswers(offsets: Offsets, isDisputed: boolean): void {
     const { clock } = this;
     if (isDisputed) clock.expirySuspendedAt ??= clock.now();
@@ -176,12 +181,15 @@ export class ClockGuard {
     return doubtMs > CLOCK_TOLERANCE_MS ? doubtMs : 0;
   }
 
-  /** A guess only moves time forward, because a message whose timestamp is too early would expire too early. */
+  /** Applies a guessed offset, but only forwards, because a message whose timestamp is too early would expire too early. */
   #advanceTo(offset: number): void {
     if (offset > this.clock.correctionMs + CLOCK_TOLERANCE_MS) this.#correct(offset);
   }
 
-  /** Ignores the noise between samples. */
+  /**
+   * Sets the clock's correction to this offset. Changes up to `JUMP_MS` are noise between samples, and are ignored unless
+   * the offset is 0.
+   */
   #correct(offset: number): void {
     const stepMs = Math.round(offset) - this.clock.correctionMs;
     if (offset === 0 || Math.abs(stepMs) > JUMP_MS) this.clock.step(stepMs);

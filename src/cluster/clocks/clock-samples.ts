@@ -5,9 +5,12 @@ import type { Bus, Coordinator, Member, MemberAbout } from '../contract.js';
 import { JUMP_MS, type MessageClock } from './message-clock.js';
 
 const SERVICE = 'clock';
-/** A slower round trip is discarded, so a sample is wrong by half of this at most, however long a message or a process was held up. */
+/**
+ * A sample with a slower round trip is discarded. A sample is therefore wrong by at most half of this time, however long a
+ * message or a process was held up.
+ */
 const ROUND_TRIP_MS_MAX = 1_000;
-/** A node reports its own jumps at once, so this only has to catch drift. */
+/** How often each other node's clock is sampled. This only has to catch drift, because a node reports its own jumps at once. */
 const SAMPLE_EVERY_MS = 60_000;
 
 /** A request and its reply. Nodes of other versions read these fields. */
@@ -79,7 +82,8 @@ export class ClockSamples {
     const voters = coordinator
       .members()
       .filter(({ id, about }) => id !== coordinator.self.id && about?.['monotonicMs'] !== undefined);
-    // A new node may be the restart of one that is still listed. All are asked again, or that host would have two votes.
+    // Sample all nodes again when a new node appears. It may be the restart of a node that is still listed, and that host
+    // would otherwise have two votes.
     if (voters.some(({ id }) => !this.#peers.has(id))) this.#peers.clear();
     this.#peers = new Map(
       voters.map(({ id }) => [id, this.#peers.get(id) ?? { dueAt: -Infinity, isAsking: false }]),
@@ -128,7 +132,10 @@ export class ClockSamples {
     if (!this.#isClosed) changed();
   }
 
-  /** A request may have been delayed, so an unexpected time in it is only a reason to measure again. */
+  /**
+   * Answers with this node's reading. An unexpected time in the request is not used as a sample, because the request may
+   * have been delayed. It only causes a new measurement.
+   */
   #answer(from: Member, body: Uint8Array): Uint8Array {
     const { machineMs } = decodeReading(body);
     const peer = this.#peers.get(from.id);

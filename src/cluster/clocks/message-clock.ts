@@ -55,7 +55,7 @@ export class MessageClock implements Clock {
     const before = this.#origin;
     this.#read(machineMs);
     if (Math.abs(this.#origin - before) <= JUMP_MS) return;
-    // The process may have been frozen between its readings of the two clocks.
+    // Read both clocks again before calling it a jump. The process may have been frozen between the first two readings.
     this.#read(this.machine.now());
     if (Math.abs(this.#origin - before) <= JUMP_MS) return;
     this.#correctionMs -= Math.round(this.#origin - before);

@@ -23,7 +23,7 @@ interface OpenCall extends LeaseScope {
   readonly answer: Promise<unknown>;
 }
 
-/** Keeps the calls on leases that reach this node until they are answered. See `LeaseCalls`. */
+/** Tracks each call that acts on leases, from its arrival at this node until its answer. See `LeaseCalls`. */
 export class ArrivedCalls implements LeaseCalls {
   readonly #parts: ArrivedCallsParts;
   readonly #open = new Set<OpenCall>();
@@ -68,7 +68,10 @@ export class ArrivedCalls implements LeaseCalls {
     return answers.length === 0 ? undefined : Promise.allSettled(answers).then(() => undefined);
   }
 
-  /** The earliest time at which a call on this partition's leases can have arrived that has no answer yet. */
+  /**
+   * Returns the earliest possible arrival time of an unanswered call on this partition's leases, or the current time if
+   * there is none.
+   */
   earliestIn(partition: number): number {
     const unread = this.#pauses.pausedSince ?? this.#parts.messageClock.now();
     return this.#openIn(partition).reduce((earliest, one) => Math.min(earliest, one.arrivedAt), unread);

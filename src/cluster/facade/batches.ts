@@ -107,15 +107,16 @@ function sendAtomically(
 }
 
 /**
- * Implements `Broker.settle` across partitions. If it rejects, the tokens of other partitions may still have been
- * settled. `onSend` hears of each attempt.
+ * Implements `Broker.settle` across partitions. If the call rejects, the tokens of other partitions may still have been
+ * settled. `onSend` is called for each attempt to send tokens to a partition.
  */
 export function settle(
   dispatcher: Dispatcher,
   request: SettleRequest,
   onSend?: (partition: Partition, tokens: readonly LeaseToken[]) => void,
 ): Promise<SettleResult> {
-  // Without a number, a repeated settlement is refused, which only the caller of a durable one acts on.
+  // Only a settlement that is not durable may be repeated without a call number. The leader refuses the repeat if the first
+  // attempt succeeded, and the caller of a durable settlement would act on that refusal.
   const scope = { ...QUEUES, isNumbered: true, isRepeatable: request.durable !== true };
   const parts = dispatcher.parts(scope, request.tokens, (partition, tokens, call) => {
     onSend?.(partition, tokens);

@@ -21,7 +21,10 @@ export interface CallChecksParts extends Patience {
   readonly log: Log;
 }
 
-/** Both sides of the call with which a leader waits for the calls on leases that have reached the nodes. */
+/**
+ * Lets a leader wait until every node has answered the calls on leases that had reached that node. Implements both the
+ * request and its answer.
+ */
 export class CallChecks {
   readonly #parts: CallChecksParts;
 
@@ -33,12 +36,15 @@ export class CallChecks {
     });
   }
 
-  /** See `ExpiryRoundsParts.awaitNodes`. A node gets as long as for its claim, and the time of this leader's own pauses does not count. */
+  /**
+   * See `ExpiryRoundsParts.awaitNodes`. The leader waits for a node as long as it would wait for that node's claim. Time
+   * during which the leader itself is paused does not count.
+   */
   async awaitNodes(partition: number, leadership: Leadership, signal: AbortSignal): Promise<void> {
     const { coordinator, clock, waitMs, log } = this.#parts;
     const isMember = (id: string): boolean =>
       id === coordinator.self.id || coordinator.members().some((one) => one.id === id);
-    // While the node lease is in doubt, so is the list of members.
+    // Wait until this node's lease is certain, because until then the list of members may be out of date.
     while (!leadership.held && !signal.aborted) await pause(clock, POLL_MS);
     const others = coordinator.members().filter((one) => announces(one, SERVICE));
     const awaited = new Set([coordinator.self.id, ...others.map(({ id }) => id)]);
@@ -75,7 +81,7 @@ export class CallChecks {
       try {
         return await links.call({ id }, SERVICE, w.buffer.subarray(0, w.length));
       } catch (caught) {
-        // It is starting or stopping, and has no clients.
+        // Stop asking a node that lacks the service. That node is starting or stopping, and has no clients.
         if (BrokerError.from((caught as Error).cause).errorCode === 'missing-service') break;
         await pause(clock, POLL_MS);
       }

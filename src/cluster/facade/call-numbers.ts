@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { NumberMap } from '../../base/number-map.js';
 import type { CallNumber } from '../../core/call-types.js';
 
-/** Short, because every journal entry of a numbered call has it. */
+/** The size of the random id of this numbering. It is short, because the journal entry of every numbered call stores it. */
 const SESSION_BYTES = 9;
 
 /** Numbers this node's calls to one partition. */
@@ -17,12 +17,15 @@ export class CallNumbers {
     return { session: this.#session, number: this.#next++, floor: this.#floor };
   }
 
-  /** For a repeated call, which must not wait for one that has been given up meanwhile. */
+  /**
+   * Returns the number for a repeated call, with the current floor, so that the call does not wait for an earlier call that
+   * was abandoned meanwhile.
+   */
   again(call: CallNumber): CallNumber {
     return { ...call, floor: this.#floor };
   }
 
-  /** The call will not be repeated. */
+  /** Records that the call will not be repeated, and raises the floor to the oldest call that is still open. */
   end({ number }: CallNumber): void {
     this.#open.delete(number);
     while (this.#floor < this.#next && !this.#open.has(this.#floor)) this.#floor++;

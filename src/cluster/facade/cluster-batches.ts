@@ -41,7 +41,8 @@ async function waitInAny(dispatcher: Dispatcher, request: BatchWaitRequest): Pro
   const over = new AbortController();
   const { signal } = over;
   const abort = (): void => over.abort();
-  // Each partition's wait listens to it, which is not a leak.
+  // Turn off Node's warning about too many listeners. Each partition's wait adds a listener to the signal, which is not a
+  // leak.
   setMaxListeners(0, signal);
   request.signal?.addEventListener('abort', abort);
   try {

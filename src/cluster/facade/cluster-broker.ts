@@ -48,7 +48,7 @@ import { whileStopping } from '../../core/lease-ends.js';
 import type { Log } from '../../base/log.js';
 import { ArrivedCalls } from './arrived-calls.js';
 
-/** The scopes of the calls that do not merely read a queue for a client. */
+/** How these calls are routed. Every other call is routed as a repeatable call on a queue. */
 const SCOPES: Partial<Record<ChannelCallName, Scope>> = {
   inspect: { ...repeatable(QUEUES), ...BRIEFLY },
   purge: QUEUES,
@@ -76,7 +76,7 @@ export interface ClusterBrokerParts {
   readonly messageClock: Clock;
   /** The error for the calls that this node refuses because it is closing. */
   readonly stopError: () => BrokerError;
-  /** A function, because the placement needs the broker. */
+  /** Returns the placement. This is a function because the placement is constructed after the broker, which it needs. */
   readonly placement: () => { readonly holds: DeletionHolds };
 }
 
@@ -160,12 +160,15 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     };
   }
 
-  /** Refuses changes. What its clients hold is requeued without being counted. */
+  /**
+   * From now on, refuses changes of definitions. Messages that this node's clients release are requeued without counting the
+   * delivery.
+   */
   beginStop(): void {
     this.isStopping = true;
   }
 
-  /** Refuses new messages too. */
+  /** Like `beginStop`, and also refuses new messages. */
   drain(): void {
     this.beginStop();
     this.#isDraining = true;
@@ -225,7 +228,10 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     return (await this.#at(scope, channel, call)) ?? [];
   }
 
-  /** A leader that hands over ends the wait for a free group early, so it goes on at the next one. */
+  /**
+   * Acquires a group lock. A leader that hands over its partition ends the wait for a free group early, so the rest of the
+   * wait continues at the next leader.
+   */
   async #acquire(request: AcquireRequest): Promise<AcquiredLock | undefined> {
     const { channel, group, signal } = request;
     const leftMs = this.#countDown(group === undefined ? request.waitMs : 0);
@@ -249,7 +255,8 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     if (record === undefined) throw new BrokerError('not-found', `Queue '${channel}' does not exist`);
     const controller = record.partition === CONTROLLER ? this.#parts.own.get(CONTROLLER) : undefined;
     if (controller?.isTakingOver === false && request.selectorSource === undefined) {
-      // The waiting calls may requeue messages, which the new consumer must get first.
+      // Run the calls that wait for the catalog before adding the consumer. They may requeue messages, which the new
+      // consumer must get first.
       this.#access.releaseIfCurrent();
       const onDeliveries: typeof request.onDeliveries = (deliveries, entry) => {
         this.holdings.noteReissued(deliveries);
@@ -266,7 +273,8 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
       this.isStopping && settlement.kind === 'nack'
         ? { ...asked, settlement: whileStopping(settlement, 'cluster') }
         : asked;
-    // Its caller may be gone, and a lease without a deadline would never end.
+    // Wait for the catalog without a time limit, except for an extension. The caller may be gone and cannot retry, and a
+    // lease without a deadline would then never end.
     const waitMs = request.settlement.kind === 'extend' ? undefined : Infinity;
     const release = RepeatedRelease.of(request);
     const answer = this.arrived.runIn({ kind: 'queue', of: request.tokens }, () =>

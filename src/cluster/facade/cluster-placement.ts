@@ -176,7 +176,10 @@ export class ClusterPlacement implements Placement {
     for (const unserve of this.#unserve) unserve();
   }
 
-  /** The controller answers `ON_CONTROLLER` only once its catalog is confirmed, so its number is sent as that. */
+  /**
+   * Returns the target to send to the leader. A key or partition number that means the controller is sent as
+   * `ON_CONTROLLER`, because only for that target does the controller wait until its catalog is confirmed.
+   */
   #sent(target: RoutingTarget): RoutingTarget {
     if (target === ON_CONTROLLER || 'queue' in target || 'log' in target) return target;
     return this.partitionOf(target) === CONTROLLER ? ON_CONTROLLER : target;
@@ -231,7 +234,10 @@ export class ClusterPlacement implements Placement {
     return answer;
   }
 
-  /** Never rejects. The next leader may have the leases after all, and a message that was withheld would wait for their end. */
+  /**
+   * Waits until the leases of the handler's deliveries are stored. Never rejects, so the messages are delivered even after a
+   * failure: the next leader may have the leases after all, and a withheld message would be stuck until its lease ended.
+   */
   #deliveriesStored(handlers: TargetHandlers, target: RoutingTarget): Promise<void> | undefined {
     if (handlers.deliversMessages !== true || target === ON_CONTROLLER || !('queue' in target))
       return undefined;

@@ -39,7 +39,10 @@ type Destination = number | HeldCalls;
  * is current.
  */
 export class Dispatcher {
-  /** Apply it in each attempt of a call that ends leases, because a loss may become known between two attempts. */
+  /**
+   * Replaces the tokens of lost leases. Call it in each attempt of a call that ends leases, because a loss may become known
+   * between two attempts.
+   */
   readonly withoutLost: Holdings['withoutLost'];
   readonly #access: CatalogAccess;
   readonly #routes: Routes;
@@ -144,7 +147,10 @@ export class Dispatcher {
     return waiting;
   }
 
-  /** A creation whose answer is lost is repeated for as long as calls wait for it. Never rejects. */
+  /**
+   * Creates the channel, and then releases the waiting calls. If the outcome is unknown, it tries again for as long as calls
+   * wait. Never rejects.
+   */
   async #createFor(waiting: HeldCalls, kind: ChannelKind, channel: ChannelName): Promise<void> {
     try {
       await this.#access.change([{ do: `create-${kind}`, channel, ifMissing: true }]);

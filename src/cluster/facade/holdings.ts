@@ -39,15 +39,16 @@ interface Unconfirmed {
   readonly leases?: readonly ReclaimedLease[];
   readonly lock?: GroupLock | undefined;
   readonly entry?: EarlyEntry;
-  /** Whether the present leader has applied it. */
+  /** Whether the current leader has applied this settlement or delivery. */
   isApplied: boolean;
 }
 
 const NOTHING_REFUSED: SettleResult = { refused: [] };
 
 /**
- * What this node's clients hold: their leases, their locks, and their settlements until these are stored. The node claims
- * all that each time it attaches to a partition's leader, so its clients do not notice a new leader or a broken link. See docs/adr/0090.
+ * Tracks what this node's clients hold: their leases, their locks, and their settlements until these are stored. Each time
+ * the node attaches to a partition's leader, it sends all of these as its claim, so that its clients do not notice a new
+ * leader or a broken link. See docs/adr/0090.
  */
 export class Holdings {
   readonly #parts: HoldingsParts;
@@ -59,7 +60,7 @@ export class Holdings {
   readonly #ending = new Set<Promise<unknown>>();
   /** By partition: resolves when the answer to the last claim has been handled. */
   readonly #claims: Promise<void>[] = [];
-  /** By partition: this node's latest term in which a leader with its claim has answered. */
+  /** By partition: the latest term of this node's lease in which a leader that had this node's claim answered a call. */
   readonly #terms: number[] = [];
   /** By partition: the epoch of the last leader that has answered a claim. */
   readonly #epochs: number[] = [];
@@ -74,12 +75,13 @@ export class Holdings {
     this.#parts = parts;
     this.#lost = new LostLeases(parts);
     this.#locked = new LockedLeases(parts);
-    // A queue that is created again may use the same sequences.
+    // Forget the leases of a deleted queue, because a new queue of the same name may reuse their sequences.
     parts.catalog.watchChannels(({ kind, name, was, is }) => {
       if (kind !== 'queue' || was === undefined || is?.incarnation === was.incarnation) return;
       this.#queues.delete(name);
       const unconfirmed = this.#unconfirmed.get(was.partition);
-      // An entry stays, or its repeated send would be routed to another queue.
+      // Keep early deliveries that carry a journal entry. Without the entry, the next leader would take the publisher's
+      // retry for a new send, and store it in another queue.
       for (const one of unconfirmed ?? [])
         if (one.queue === name && one.entry === undefined) unconfirmed?.delete(one);
     });
@@ -91,7 +93,10 @@ export class Holdings {
     this.#remember({ name: entry.queue, partition }, { entry });
   }
 
-  /** Notes the tokens that this node has had before. Call it in place of `received` for background work, whose leases are not kept. */
+  /**
+   * Notes the deliveries whose tokens this node has received before. For background work, whose leases are not tracked, call
+   * this instead of `received`.
+   */
   noteReissued(deliveries: readonly Delivery[]): void {
     const [first] = deliveries;
     const held = first && this.#queues.size > 0 ? this.#queueOf(first.channel)?.attempts : undefined;
@@ -99,7 +104,10 @@ export class Holdings {
       if (held?.get(one.sequence) === one.attempt || this.#lost.has(one)) this.#lost.noteReissued(one);
   }
 
-  /** Call before a client gets these deliveries, which are of one queue. Those without a lease are kept only if they are remote or early. */
+  /**
+   * Tracks deliveries of one queue. Call it before a client gets them. Deliveries without a lease are tracked only if they
+   * come from another node or were dispatched early.
+   */
   received(deliveries: readonly Delivery[], isRemoteOrEarly: boolean, lock?: GroupLock): void {
     this.noteReissued(deliveries);
     if (lock !== undefined) this.#locked.add(lock, deliveries);
@@ -113,7 +121,8 @@ export class Holdings {
     if (endsAt === 0) {
       this.#queues.set(queue.name, queue);
       for (const { sequence, attempt } of deliveries) {
-        // The earlier lease has ended, and the answer that says how may come after this delivery.
+        // A higher attempt means that the earlier lease has ended. Only suspect a loss, because the answer to a settlement
+        // of that lease may still arrive.
         const earlier = attempt > 1 ? (queue.attempts.get(sequence) ?? attempt) : attempt;
         if (earlier < attempt) this.#lost.suspect({ channel: queue.name, sequence, attempt: earlier });
         queue.attempts.set(sequence, attempt);
@@ -121,20 +130,25 @@ export class Holdings {
       return;
     }
     const tokens = deliveries.map(({ sequence, attempt }) => ({ channel: queue.name, sequence, attempt }));
-    // Another node's leader removes a message without a lease only when this node has acknowledged it.
+    // Remember a delivery without a lease as an acknowledgement. A leader on another node removes such a message only when
+    // this node has acknowledged it.
     if (endsAt === undefined) this.#remember(queue, { request: { tokens, settlement: { kind: 'ack' } } });
     else this.#remember(queue, { leases: tokens.map((token) => ({ ...token, endsAt })), lock });
   }
 
-  /** After a crash, another node can get the token of a lease that this one has lost. No delivery has attempt 0, so it is refused. */
+  /**
+   * Sets the attempt of each lost lease's token to 0, which no delivery has, so that the leader refuses the token. After a
+   * leader's crash, the original token may name another node's lease.
+   */
   withoutLost<T extends LeaseToken>(tokens: readonly T[], how: Ending): readonly T[] {
     const isLost = (token: T): boolean => this.#lost.forbids(token, how) && !this.#holds(token);
     return tokens.some(isLost) ? tokens.map((one) => (isLost(one) ? { ...one, attempt: 0 } : one)) : tokens;
   }
 
   /**
-   * Follows a settlement to its end. If no leader answers, this node keeps it for the next one. Its caller then gets the error only if it
-   * has asked for a durable settlement, or for more than this node holds.
+   * Waits for a settlement's answer, and updates the tracked leases. If no leader answers, this node keeps the settlement
+   * for the next leader. The caller then gets the error only if the settlement is durable, includes leases that this node
+   * does not track, or this node has closed.
    */
   async settling(request: SettleRequest, answer: Promise<SettleResult>): Promise<SettleResult> {
     const { tokens, settlement, durable = false } = request;
@@ -146,12 +160,14 @@ export class Holdings {
       const refused = result.refused.length === 0 ? undefined : new Set(result.refused);
       const applied = refused === undefined ? tokens : tokens.filter((_, i) => !refused.has(i));
       if (settlement.kind !== 'extend') this.#locked.forget(applied);
-      // A stored extension must still follow the earlier ones that a claim repeats.
+      // Remember an extension even if it is already stored. A claim repeats earlier extensions, and this extension must be
+      // applied after them.
       if (durable && settlement.kind !== 'extend') this.#forget(applied);
       else {
         const leases = this.#forget(applied, true);
         for (const { partition } of leases.keys()) this.#answeredIn(term, partition);
-        // If a claim was made meanwhile, a former leader may have given the answer.
+        // If a claim was made meanwhile, do not count the settlement as applied, because the answer may be from a former
+        // leader.
         this.#settled(request, leases, claims === this.#claimCount);
       }
       return result;
@@ -174,7 +190,7 @@ export class Holdings {
     return result;
   }
 
-  /** Follows a send or a commit, whose answer says which leases it has ended for good. */
+  /** Waits for the answer to a send or a commit, and stops tracking the leases that `endedBy` finds in that answer. */
   ending<T>(answer: Promise<T>, endedBy: (result: T) => readonly LeaseToken[]): Promise<T> {
     const followed = answer.then((result) => {
       const ended = endedBy(result);
@@ -213,16 +229,23 @@ export class Holdings {
     for (const timer of this.#timers.values()) timer.cancel();
   }
 
-  /** This node's term, or 0 without a node lease, when a new leader might not wait for its claim. */
+  /**
+   * The current term of this node's lease. It is 0 while the node has no lease, because a new leader might then not wait for
+   * the node's claim.
+   */
   get #validTerm(): number {
     const { coordinator } = this.#parts;
     return coordinator.hasLease === false ? 0 : coordinator.leaseTerm.term;
   }
 
-  /** Notes that the leader has answered a call of this term. A link can outlast a term, which must not look like an absence at the next claim. */
+  /**
+   * Notes that the leader answered a call made in this term. A link can outlast a term, and without this note the next claim
+   * would wrongly conclude that the node had been away.
+   */
   #answeredIn(term: number, partition: number): void {
     if (term <= (this.#terms[partition] ?? term)) return;
-    // The answer to the last claim must still be compared with the earlier term.
+    // Update the term only after the last claim's answer is handled, because `#findLost` compares that answer with the
+    // earlier term.
     void this.#claims[partition]?.then(
       () => (this.#terms[partition] = Math.max(term, this.#terms[partition] ?? 0)),
     );
@@ -240,7 +263,10 @@ export class Holdings {
     return this.#queueOf(channel)?.attempts.get(sequence) === attempt;
   }
 
-  /** Stops tracking leases. Returns those that this node held, by queue, and `withUntracked` also all others. */
+  /**
+   * Stops tracking these leases, and returns by queue those that this node held. With `withUntracked`, it returns the other
+   * tokens too.
+   */
   #forget(
     tokens: readonly LeaseToken[],
     withUntracked = false,
@@ -263,7 +289,10 @@ export class Holdings {
     return forgotten;
   }
 
-  /** Stops tracking leases that a leader has reported as ended. A lease that has arrived `since` with the same token is another one, and stays. */
+  /**
+   * Stops tracking leases that a leader has reported as ended. If a token was received again after `reissues` had the value
+   * `since`, it names a new lease, which stays tracked.
+   */
   #forgetEnded(tokens: readonly LeaseToken[], since: number): void {
     this.#forget(tokens.filter((token) => !this.#lost.isReissued(token, since)));
   }
@@ -276,7 +305,7 @@ export class Holdings {
     return answer;
   }
 
-  /** Returns the number of leases. */
+  /** Remembers the settlement of these leases until a leader confirms that it is stored. Returns the number of leases. */
   #settled(
     { settlement, report }: SettleRequest,
     leases: ReadonlyMap<HeldQueue, readonly LeaseToken[]>,
@@ -305,7 +334,10 @@ export class Holdings {
     this.#timers.set(partition, timer);
   }
 
-  /** The first call on a connection to a leader. If it fails, the connection has ended. */
+  /**
+   * Sends this node's claim, as the first call on a new connection to a leader. The call fails only if the connection has
+   * ended.
+   */
   #claimAt(number: number, partition: Partition, epoch: number): void {
     this.#claimCount++;
     if (this.#wasAway(number) && this.#seen.hasBetween(number, this.#epochs[number] ?? epoch, epoch))
@@ -320,7 +352,8 @@ export class Holdings {
       },
       () => undefined,
     );
-    // Even if this node holds nothing, the leader keeps what was on its way until the next claim.
+    // When the connection ends, attach again even if this node holds nothing. The leader keeps the deliveries that were in
+    // transit until the node's next claim.
     void partition.ended.then(() => this.#confirmSoon(number));
   }
 
@@ -330,8 +363,9 @@ export class Holdings {
   }
 
   /**
-   * A leader that this node has missed has requeued its messages, and may have given their tokens to other nodes. The next leader
-   * could not tell whose claim is right, so this node claims neither those leases nor their settlements.
+   * Treats this node's leases and settlements in the partition as lost, instead of claiming them. A leader that this node
+   * never reached has requeued those messages, and may have given their tokens to other nodes. The next leader could not
+   * tell whose claim is right.
    */
   #giveUp(partition: number): void {
     const { held, settled } = this.#claimOf(partition);
@@ -362,8 +396,9 @@ export class Holdings {
   }
 
   /**
-   * A lease may have ended by one of this node's own calls whose answer is still due. Only with numbers does that answer say so.
-   * Without them, it counts as lost if this node's term has ended, because a former leader will then have given it up.
+   * Works out from a claim's answer which leases this node has lost. A lease that is reported as ended may have been ended
+   * by one of this node's own unanswered calls, and only a numbered call's answer shows that. Without call numbers, the
+   * lease counts as lost if this node's term has ended, because a former leader will then have requeued its message.
    */
   async #findLost(
     partition: number,
@@ -373,7 +408,8 @@ export class Holdings {
   ): Promise<void> {
     const wasAway = this.#wasAway(partition);
     this.#terms[partition] = this.#parts.coordinator.leaseTerm.term;
-    // Even if this claim is in time, a leader in between may have requeued what the settlements were for.
+    // If the claim is late or this node was away, treat its settlements as undone. Even with a claim in time, an
+    // intermediate leader may have requeued their messages.
     const undone = isLate || wasAway ? settled.flatMap(({ tokens }) => tokens) : [];
     if (isLate) {
       this.#forgetEnded(ended, since);
@@ -387,7 +423,10 @@ export class Holdings {
     }
   }
 
-  /** A lock that has expired is claimed too, if a call is waiting that arrived before its end. */
+  /**
+   * Returns the locks to claim in this partition. That includes an expired lock, if an unanswered call arrived before the
+   * lock ended.
+   */
   #locksIn(partition: number): Claim['locks'] {
     const { locks, catalog, arrived } = this.#parts;
     const own = locks.held().filter(({ queue }) => catalog.queueAt(queue)?.partition === partition);

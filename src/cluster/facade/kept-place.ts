@@ -4,8 +4,9 @@ import type { ConsumerPlace, Partition } from '../partitions/partition.js';
 import { UNCERTAIN_RANK } from '../partitions/take-over.js';
 
 /**
- * The place that one consumer claims at each leader of its queue. The claim is certain only if a leader has accepted the consumer in
- * this node's present term. Otherwise that leader may have given the place to a younger consumer, which must keep it.
+ * Keeps one consumer's place in the order of its queue's consumers, from one leader to the next. The place is certain only
+ * if a leader has accepted the consumer in this node's current term. Otherwise that leader may have given the place to a
+ * younger consumer, which must keep it.
  */
 export class KeptPlace {
   readonly #coordinator: Pick<Coordinator, 'leaseTerm'>;
@@ -23,7 +24,8 @@ export class KeptPlace {
     if (this.#acceptedInTerm === term) return partition.consume({ ...request, place });
     const since = place.since + (place.wasActive === true ? UNCERTAIN_RANK : 0);
     const consumer = partition.consume({ ...request, place: { ...place, since } });
-    // A leader answers only to refuse a consumer. It does that before it answers the next call.
+    // Send an empty call to learn that the consumer was accepted. A leader answers `consume` only with a refusal, and would
+    // send that before this call's answer.
     partition.stats([]).then(
       () => {
         if (this.#place === place) this.#acceptedInTerm = term;

@@ -5,7 +5,7 @@ import type { Delivery, LeaseToken } from '../../core/queue-types.js';
 import type { Catalog } from '../catalog/catalog.js';
 import type { TrackedLocks } from '../partitions/tracked-locks.js';
 
-/** How many leases are tracked before those whose locks have ended are looked for. */
+/** The number of tracked leases at which those whose locks have ended are first pruned. */
 const LEASES_UNCHECKED_MAX = 16_384;
 
 export interface LockedLeasesParts {
@@ -18,13 +18,14 @@ export interface LockedLeasesParts {
 interface LockedLease {
   readonly token: LeaseToken;
   readonly lockId: string;
-  /** The end of its lock at its delivery, in Unix ms. */
+  /** When the lock was due to end at the time of the delivery, in Unix ms. */
   readonly endsAt: number;
 }
 
 /**
- * The messages that this node's clients have received under group locks. A new leader requeues the other messages that its journal has in
- * flight under those locks. Their answers were lost, and the next receive would otherwise skip them.
+ * Tracks the messages that this node's clients have received under group locks. A new leader requeues every other message
+ * that its journal has in flight under those locks: the answer that carried such a message was lost, and the next receive
+ * would otherwise skip it.
  */
 export class LockedLeases {
   readonly #parts: LockedLeasesParts;
@@ -57,7 +58,10 @@ export class LockedLeases {
     return tokens.filter(({ channel }) => this.#parts.catalog.queueAt(channel)?.partition === partition);
   }
 
-  /** This node does not see the renewals of another node's lock, so it keeps those leases for as long as a call can wait. */
+  /**
+   * Forgets the leases whose locks have ended. This node does not see the renewals of a lock that another node holds, so it
+   * keeps such a lock's leases beyond their end for as long as a call can wait.
+   */
   #prune(): void {
     const { locks, messageClock, waitMs } = this.#parts;
     const held = new Set(locks.held().map(({ id }) => id));

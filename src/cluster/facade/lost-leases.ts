@@ -44,7 +44,10 @@ export class LostLeases {
     return this.#reissues;
   }
 
-  /** A new leader has granted this node a lease with the token of an earlier one, which its journal lacks. */
+  /**
+   * Notes that a new leader has granted this node a lease with the same token as an earlier lease, which that leader's
+   * journal lacks.
+   */
   noteReissued(token: LeaseToken): void {
     this.#reissued.set(this.#keyOf(token), ++this.#reissues);
     this.#reissued.trim(LOST_LEASES_MAX);
@@ -55,7 +58,7 @@ export class LostLeases {
     return this.#reissues > since && (this.#reissued.get(this.#keyOf(token)) ?? 0) > since;
   }
 
-  /** The lease has ended. It is lost unless an answer that is still due shows that this node has ended it. */
+  /** Notes that the lease has ended. It counts as lost unless a pending answer shows that this node ended the lease itself. */
   suspect(token: LeaseToken): void {
     this.#suspected.add(this.#keyOf(token));
   }
@@ -65,7 +68,10 @@ export class LostLeases {
     return this.#suspected.size > 0 && this.#suspected.delete(this.#keyOf(token));
   }
 
-  /** `since` is the value of `reissues` at the claim whose answer names these leases. */
+  /**
+   * Records these leases as lost, logs a warning and cancels their queues' consumers. `since` is the value that `reissues`
+   * had when the claim was sent.
+   */
   add(partition: number, lost: Lost, since: number): void {
     const tokens = [...lost.held, ...lost.settled];
     if (tokens.length === 0) return;
@@ -92,8 +98,9 @@ export class LostLeases {
   }
 
   /**
-   * Whether the token may name another node's lease by now. A settled lease may have had a deadline, and then its token's next holder can
-   * settle through any node. So only its requeue is forbidden.
+   * Whether this node must not end the lease in this way, because its token may name another node's lease by now. For a
+   * lease that was lost after its settlement, only a requeue is forbidden: such a lease may have had a deadline, and the
+   * token's next holder may then settle through any node.
    */
   forbids(token: LeaseToken, how: Ending): boolean {
     if (!this.has(token) || this.isReissued(token, 0)) return false;

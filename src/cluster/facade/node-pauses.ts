@@ -15,8 +15,9 @@ export interface NodePausesParts {
 }
 
 /**
- * Notices when this node keeps requests waiting without dating them. They wait in their sockets while its process is frozen, and in their
- * connectors while its catalog is not current. All results are in message time.
+ * Detects the periods in which requests wait at this node before their arrival time is recorded. Requests wait in their
+ * sockets while the process is frozen, and in their connectors while the catalog is not current. All returned times are on
+ * the message clock.
  */
 export class NodePauses {
   readonly #parts: NodePausesParts;

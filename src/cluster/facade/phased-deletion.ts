@@ -33,7 +33,8 @@ export async function deleteInPhases(
   const { catalog } = access;
   const partitionOf = ({ do: verb, channel }: Deletion): number =>
     catalog.find(verb === 'delete-log' ? 'log' : 'queue', channel)?.partition ?? CONTROLLER;
-  // The controller counts its own queues in the step that deletes them.
+  // Leave out unconditional deletions of the controller's own queues. The controller counts their messages in the step that
+  // deletes them.
   const deletions = changes
     .filter(dependsOnMessages)
     .filter((one) => isConditional(one) || partitionOf(one) !== CONTROLLER);
@@ -47,12 +48,12 @@ export async function deleteInPhases(
     for (const one of conditional) requireCondition(broker, one);
   };
 
-  // The first check keeps a channel that is in use from being closed at all.
+  // Check once before closing the channels, so that a channel that is in use is never closed to new messages.
   try {
     await check();
   } catch (caught) {
     if (conditional.length > 0) throw caught;
-    // A queue can be deleted while its partition is lost.
+    // Delete without a count of the messages, so that a queue can be deleted while its partition is unavailable.
     return access.change(changes);
   }
   const hold = await holds.take(names);

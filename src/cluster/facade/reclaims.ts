@@ -16,7 +16,7 @@ const SERVICE = 'reclaim';
 const POLL_MS = 5;
 /** Pause before a member that could not be reached is asked again. */
 const RETRY_MS = 50;
-/** The part of a call's wait for which a member can hold up a new leader. */
+/** The longest that one member can hold up a new leader, as a fraction of the time that a call waits for a leader. */
 export const CLAIM_WAIT_SHARE = 1 / 3;
 
 type NewLeader = readonly [partition: number, leader: string, epoch: number];
@@ -30,7 +30,10 @@ export interface ReclaimsParts extends Patience {
   readonly log: Log;
 }
 
-/** Both sides of the call with which a partition's new leader waits for the nodes to reclaim what their clients hold. */
+/**
+ * Lets a partition's new leader wait until the nodes have reclaimed what their clients hold. Implements both the request and
+ * its answer.
+ */
 export class Reclaims {
   readonly #parts: ReclaimsParts;
 
@@ -68,7 +71,7 @@ export class Reclaims {
       try {
         return await links.call({ id }, SERVICE, w.buffer.subarray(0, w.length), signal);
       } catch (caught) {
-        // It is starting or stopping, and has no clients.
+        // Stop asking a node that lacks the service. That node is starting or stopping, and has no clients.
         if (BrokerError.from((caught as Error).cause).errorCode === 'missing-service') break;
         await pause(clock, RETRY_MS);
       }
@@ -81,7 +84,8 @@ export class Reclaims {
     const { routes, holdings, consumers, clock } = this.#parts;
     await routes.follow(partition, leader, epoch);
     if (!holdings.holdsAny(partition) && consumers.in(partition).length === 0) return;
-    // The first confirmation attaches this node. The second follows its consumers on the same link.
+    // Two round trips to the new leader are needed. The first connects this node, which sends its claim. The second is sent
+    // after the consumers' requests on the same link, so its answer proves that the leader has received them.
     await holdings.confirm(partition);
     const isDue = (): boolean => !signal.aborted && consumers.in(partition).some((one) => !one.isAttached);
     for (let leftMs = CONSUMER_RETURN_MS; leftMs > 0 && isDue(); leftMs -= POLL_MS)

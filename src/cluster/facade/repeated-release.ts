@@ -2,9 +2,10 @@ import type { LeaseToken, SettleRequest, SettleResult } from '../../core/queue-t
 import type { Partition } from '../partitions/partition.js';
 
 /**
- * A released message is delivered again before the release is stored. If the leader crashes in between, the next one learns of that
- * delivery from a claim, and refuses the repeated release, which has had its effect. No leader can tell that from a release that came too
- * late, after which the message has returned as well. So a release that had to be repeated is reported as accepted.
+ * Reports a release as accepted if it had to be repeated at another leader or on another link, even if the repeat was
+ * refused. A released message is delivered again before the release is stored. If the leader crashes in between, the next
+ * leader learns of that delivery from a claim and refuses the repeat, although the release has had its effect. No leader can
+ * tell this from a release that came too late, and in that case the message has returned to its queue as well.
  */
 export class RepeatedRelease {
   readonly #tokens: readonly LeaseToken[];

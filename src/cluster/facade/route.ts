@@ -45,11 +45,11 @@ interface Connection {
 
 export type Call<T> = (partition: Partition, leader: Member | undefined, call?: CallNumber) => Promise<T>;
 
-/** A call that is neither numbered nor repeatable fails with `outcome-unknown` if its leader or link does. */
+/** A call that is neither numbered nor repeatable fails with `outcome-unknown` if its leader or its link fails. */
 export interface CallOptions extends WaitOptions {
-  /** The call passes its number on to the partition. */
+  /** The call gets a number and passes it to the partition, which can then recognize a repeat. */
   readonly isNumbered?: boolean;
-  /** Making it twice does no harm, even without a number. */
+  /** Making the call twice does no harm, even without a number. */
   readonly isRepeatable?: boolean;
 }
 
@@ -61,9 +61,9 @@ interface PendingCall<T> {
   readonly options: CallOptions;
   readonly rank: number;
   number: CallNumber | undefined;
-  /** Monotonic ms. Set when it first has to wait. */
+  /** When the call first had to wait for a leader, in monotonic ms. */
   waitsSince?: number;
-  /** An attempt may have had its effect. */
+  /** An earlier attempt failed with an unknown outcome, and may have taken effect. */
   isInDoubt?: true;
 }
 
@@ -88,7 +88,10 @@ export class Routes {
     return this.#routeTo(partition).run(call, options);
   }
 
-  /** Notes a partition's new leader before its heartbeat does. Resolves when no former leader can deliver anything more. */
+  /**
+   * Notes a partition's new leader, without waiting for that leader's heartbeat. Resolves when no former leader can deliver
+   * anything more.
+   */
   follow(partition: number, leader: string, epoch: number): Promise<void> {
     return this.#routeTo(partition).follow(leader, epoch);
   }
@@ -158,11 +161,11 @@ class Route {
         else if (!isInDoubt(error)) throw error;
         else if (pending.number === undefined && pending.options.isRepeatable !== true)
           throw asUnknown(error);
-        // This node is stopping, and will not see the next leader.
+        // Do not repeat the call if this node is stopping, because the node will not see the next leader.
         else if (this.#parts.own(this.#number)?.isDraining === true) throw asUnknown(error);
         else pending.isInDoubt = true;
         pending.number &&= this.#numbers.again(pending.number);
-        // A long poll has had a leader meanwhile, so its wait begins again.
+        // Restart the time limit of a call without a number that a leader has served for a while, such as a long poll.
         if (pending.number === undefined && this.#parts.monotonicMs() - resumedAt > BRIEF_WAIT_MS)
           delete pending.waitsSince;
         return this.#hold(pending);
@@ -175,7 +178,8 @@ class Route {
     this.#announced = { id, epoch };
     const former = this.#connection ?? this.#former;
     if (former?.leader === undefined || former.leader.id === id) return;
-    // The link to a silent host lasts until this node learns that the host has left.
+    // Wait briefly for the former leader's last answers, and then abandon the connection. A link to a silent host would
+    // otherwise last until this node learns that the host has left.
     const { clock } = this.#parts;
     const isBusy = (): boolean => this.#connection === former || former.open > 0;
     for (let leftMs = LAST_ANSWERS_MS; leftMs > 0 && isBusy(); leftMs -= POLL_MS) await pause(clock, POLL_MS);
@@ -220,7 +224,8 @@ class Route {
       if (!this.#isPolling) void this.#pollForLeader();
       return await answer;
     } catch (caught) {
-      // Only a leader's refusal has a code, and that leader knows what became of the earlier attempts.
+      // After an attempt in doubt, report an outage as an unknown outcome, unless the error has a code. Only a leader's
+      // refusal has a code, and that leader knows what became of the earlier attempts.
       const isOpen = pending.isInDoubt && isOutage(caught) && (caught as BrokerError).errorCode === undefined;
       throw isOpen ? asUnknown(caught) : caught;
     }
@@ -231,7 +236,7 @@ class Route {
     this.#isPolling = true;
     while (this.#held.size > 0) {
       if (this.#connection !== undefined) {
-        // The leader is there, and has failed to write.
+        // Calls wait although there is a connection, so the leader has failed to write. Pause, and repeat the calls.
         await pause(this.#parts.clock, POLL_MS);
         this.#held.release();
         continue;

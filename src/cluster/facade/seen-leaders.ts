@@ -13,7 +13,10 @@ export class SeenLeaders {
     }
   }
 
-  /** An epoch that nobody has reported does not count, because its leader may never have opened the partition. */
+  /**
+   * Whether a member has reported leading the partition in an epoch between these two. An epoch that nobody has reported
+   * does not count, because its leader may never have opened the partition.
+   */
   hasBetween(partition: number, after: number, before: number): boolean {
     return this.#epochs[partition]?.some((epoch) => epoch > after && epoch < before) === true;
   }

@@ -6,13 +6,17 @@ import type { HolderChecks } from '../holder-checks.js';
 import type { Links } from '../remote/links.js';
 
 const SERVICE = 'site.unwanted';
-/** The latest calls of other nodes whose answers can still be reported. A report follows its answer at once. */
+/**
+ * How many of the latest forwarded calls a leader remembers. A node reports an unwanted answer as soon as it arrives, so
+ * older calls are not needed.
+ */
 const CALLS_MAX = 10_000;
 const NOTHING = new Uint8Array(0);
 
 /**
- * Tells a leader which answers to forwarded calls came after their clients had given up. The leases in them last until their deadlines, but
- * do not count. A call's own cancellation cannot say that, because it may cross the answer.
+ * Tells a leader which answers to forwarded calls arrived after their clients had given up. The leases in those answers last
+ * until their deadlines, but do not count as deliveries. Cancelling the call is not enough, because the cancellation may
+ * cross the answer.
  */
 export class UnwantedAnswers {
   readonly close: () => void;
@@ -32,16 +36,22 @@ export class UnwantedAnswers {
     });
   }
 
-  /** On the calling node: makes a call that the leader must get with this number, and reports its answer if `signal` has fired. */
+  /**
+   * On the calling node: runs `call`, which must send the given number to the leader. Reports the answer as unwanted if
+   * `signal` has fired by then.
+   */
   async call<T>(leader: Member, signal: AbortSignal, call: (number: number) => Promise<T>): Promise<T> {
     const number = ++this.#lastNumber;
     const answer = await call(number);
-    // A leader of 0.7.0 lacks the service, and counts those deliveries.
+    // Ignore a failure. A leader of 0.7.0 lacks the service, and counts those deliveries.
     if (signal.aborted) this.#links.call(leader, SERVICE, Buffer.from(String(number))).catch(() => undefined);
     return answer;
   }
 
-  /** On the leader: the holder of the leases in a call's answer. A call without a number cannot be given up. */
+  /**
+   * On the leader: returns the holder of the leases in a call's answer. Only a call with a number can be reported as
+   * unwanted.
+   */
   holderOf({ id: node }: Member, number: number | undefined): LeaseHolder {
     if (number === undefined) return this.#holders.of(node);
     const call = { isWanted: true };

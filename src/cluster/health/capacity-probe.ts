@@ -30,7 +30,7 @@ export async function probeServer(
 }
 
 async function findLargestFit(manager: JetStreamManager, request: Request): Promise<number | undefined> {
-  // The smallest size comes first. If NATS creates the stream after all, it then reserves nothing.
+  // Try the smallest size first, so that the stream reserves no space if NATS unexpectedly creates it.
   if ((await fits(manager, request, 1)) !== true) return undefined;
   let low = 1;
   let high = PROBED_BYTES_MAX;

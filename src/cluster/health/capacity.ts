@@ -11,7 +11,7 @@ const PROBE_PAUSE_MS = 30_000;
 export interface Capacity {
   readonly limitBytes: number;
   readonly freeBytes: number;
-  /** It comes from an account's usage on several servers, which misses the latest writes. */
+  /** The value comes from an account's usage on several servers, which misses the latest writes. */
   readonly isDelayed: boolean;
 }
 
@@ -85,13 +85,15 @@ export class CapacityReader {
   async #probe(usedBytes: number): Promise<number | undefined> {
     const { isClustered, probeServer, probeCluster } = this.#parts;
     if (!isClustered()) {
-      // Other accounts' reservations lower the answer, although NATS does not enforce them.
+      // Ignore a limit that is not above the usage. Other accounts' reservations lower the probe's answer, although NATS
+      // does not enforce them.
       const limitBytes = await probeServer();
       return limitBytes !== undefined && limitBytes > usedBytes ? limitBytes : undefined;
     }
     const freeBytes = await probeCluster();
     if (freeBytes === undefined) return undefined;
-    // The answer belongs to one of the recent usages. The known limit stands if it agrees with any of them.
+    // The probe's answer may be based on any of the recent usages, so it gives a range of limits. Keep the known limit if it
+    // is in that range, and otherwise take the nearest end.
     const limits = this.#usage.map(({ bytes }) => freeBytes + bytes);
     return Math.min(Math.max(this.#probedLimitBytes ?? 0, Math.min(...limits)), Math.max(...limits));
   }

@@ -8,7 +8,10 @@ import { isInSync, type StreamReading } from './replicas.js';
 import type { ServersReading } from './servers.js';
 import type { NatsStorage } from './storage.js';
 
-/** A reading costs one request for each stream, so a healthy cluster that nobody watches is read rarely. */
+/**
+ * The interval between readings of a healthy cluster that nobody watches. It is long, because a reading costs one request
+ * for each stream.
+ */
 const POLL_MS = 45_000;
 const POLL_SOON_MS = 5_000;
 const STALE_MS = 60_000;
@@ -16,7 +19,10 @@ const STALE_MS = 60_000;
 const SILENCE_MS_MAX = 2_000;
 /** With fewer replicas, the loss of one leaves no majority. */
 const REPLICAS_MIN = 3;
-/** The other reasons are normal while nodes start and stop, or are logged by the node that finds them. */
+/**
+ * The reasons that are logged as warnings. The others are normal while nodes start and stop, or are logged by the node that
+ * finds them.
+ */
 const WARNED = new Set([
   'server-missing',
   'replica-lagging',
@@ -63,7 +69,7 @@ export class HealthMonitor {
   readonly storage: NatsStorage;
   /** The servers that had a replica at the last reading in which every stream answered. */
   holders: readonly string[] = [];
-  /** That of the last `ServersReading` in which a server answered. */
+  /** The `certificateExpiry` of the last `ServersReading` in which a server answered. */
   certificateExpiry = Infinity;
   readonly #parts: MonitorParts;
   #reading: Reading | undefined;
@@ -176,7 +182,7 @@ export class HealthMonitor {
       const [streams, servers, silent] = await Promise.all([
         readStreams(atMs - silenceMsMax),
         this.#readServers(),
-        // In the background, it is enough that a dead node's lease expires.
+        // Call the other nodes only for an explicit check. A background reading notices a dead node when its lease expires.
         silenceMsMax === 0 ? findSilentMembers() : [],
       ]);
       const nats = { streams, servers, canSync: canSync() };
@@ -210,7 +216,10 @@ export class HealthMonitor {
     this.#parts.log.info(`Can this cluster lose a host: ${canLoseHost}`, { reasons: codes });
   }
 
-  /** Only a complete reading shows that a cause has ended. */
+  /**
+   * Logs each new warning once. A warning is reported as ended only after a complete reading, because a partial reading may
+   * have missed its cause.
+   */
   #warn(reasons: readonly Reason[], isComplete: boolean): void {
     const { log } = this.#parts;
     const messages = new Set(reasons.filter(({ code }) => WARNED.has(code)).map(({ message }) => message));

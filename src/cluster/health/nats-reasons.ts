@@ -35,7 +35,7 @@ export function serversOf({ streams, servers: { reports, offline } }: NatsReadin
   });
 }
 
-/** What a reading of NATS says against losing a host. */
+/** Returns the reasons in a reading of NATS why the cluster cannot lose a host, or why that is unknown. */
 export function natsReasons(reading: NatsReading): readonly Reason[] {
   const reasons: Reason[] = [];
   for (const { name, state, usedBytes = 0, limitBytes = Infinity } of serversOf(reading)) {
@@ -96,7 +96,8 @@ export function syncReasons(reading: NatsReading): readonly Reason[] {
         `The NATS server ${name} does not use "sync_interval: always", so ${RISK}. Set it in the server's jetstream block`,
       ),
     );
-  // A missing server explains one port that does not answer.
+  // Report unreadable monitoring ports only if there are more of them than missing servers, because each missing server
+  // explains one such port.
   const missing = serversOf(reading).filter(({ state }) => state === 'missing');
   return [
     ...reasons,

@@ -7,7 +7,10 @@ import { listSome, no, type Reason } from './reason.js';
 /** Characters of a member's id that tell it from the others. */
 const SHORT_ID = 8;
 
-/** What the members' heartbeats say against losing a host. `silent` has the ids of those that did not answer a call. */
+/**
+ * Returns the reasons in the members' heartbeats why the cluster cannot lose a host. `silent` has the ids of the members
+ * that did not answer a call.
+ */
 export function nodeReasons(
   members: readonly Member[],
   partitions: number,

@@ -1,6 +1,6 @@
 import type { Problem } from '../problems.js';
 
-/** Names in one message. */
+/** The most names that one message lists. */
 const LISTED_MAX = 3;
 
 /** Why the cluster cannot lose a host, or why that is not known. The message stays the same while the cause lasts. */

@@ -37,8 +37,9 @@ export function isInSync({ state, replicas }: StreamReading): boolean {
 }
 
 /**
- * NATS calls the replica of a dead server current for ten seconds. So a replica counts only if its leader has heard from it after
- * `heardAfterMs`, on the monotonic clock. Never rejects.
+ * Reads the state of a stream's replicas. A replica counts as alive only if its leader has heard from it after
+ * `heardAfterMs`, on the monotonic clock, because NATS calls the replica of a dead server current for ten seconds. Never
+ * rejects.
  */
 export async function readStream(
   sources: ReplicaSources,

@@ -21,7 +21,7 @@ interface StorageUser {
   readonly pendingBytes: number;
   /** The expected size of its next checkpoint. */
   readonly checkpointBytes: number;
-  /** What the limit of its own stream leaves. */
+  /** The bytes left under the limit of the journal's own stream. */
   readonly streamFreeBytes: number;
 }
 
@@ -115,7 +115,8 @@ export class NatsStorage {
     for (const timer of this.#timers) timer.cancel();
     if (this.#isStopped) return;
     const tick = (): void => {
-      // The estimate may have become low through writes alone, and then no further write comes.
+      // Take a reading now if the estimate is low, and otherwise at the next write. A low estimate refuses sends, so no
+      // write would come to cause a reading.
       if (this.isLow) void this.refresh();
       else this.#readAtBytes = 0;
     };
@@ -136,7 +137,7 @@ export class NatsStorage {
     ];
     this.#readAtBytes = Infinity;
     const limits = await read(this.isLow).catch(() => undefined);
-    // The estimate continues from the last reading.
+    // After a failed reading, the estimate continues from the last successful reading.
     if (limits === undefined) return;
     const writers = Math.max(1, this.#parts.writers());
     const reserveOf = ({ limitBytes }: Capacity): number =>
@@ -146,7 +147,8 @@ export class NatsStorage {
     this.#reading = { atMs, freeBytes: tightest?.freeBytes ?? Infinity, seenBytes, writers };
     this.reserveBytes = 0;
     if (tightest === undefined || minFreeBytes === 0) return;
-    // Consumed data is freed only after new checkpoints, which grow with the backlog.
+    // Also reserve room for new checkpoints, which grow with the backlog. Consumed data is freed only after they are
+    // written.
     this.reserveBytes = reserveOf(tightest) + this.#sumOf('checkpointBytes') * writers;
     // Far from the limit, the step is larger, so that a small reserve does not cause a reading for each write.
     const stepBytes = Math.max(this.reserveBytes * UNREAD_SHARE, tightest.freeBytes * UNREAD_FREE_SHARE);

@@ -3,10 +3,10 @@ import type { StreamConfig } from '@nats-io/jetstream';
 /** The settings with which a stream can lose data that it would keep as Polymq creates it. */
 export function unsafeSettings(config: Partial<StreamConfig>, replicas: number): readonly string[] {
   const { num_replicas: actual = 1, storage = 'file', retention = 'limits' } = config;
-  // A journal's stream has a limit that is never reached, which gives it smaller file blocks.
+  // Treat MAX_SAFE_INTEGER as no limit. We set it on journal streams only to make NATS use smaller file blocks.
   const isSet = (limit: number | undefined): boolean =>
     limit !== undefined && limit > 0 && limit < Number.MAX_SAFE_INTEGER;
-  // The bucket keeps only the last values of each key.
+  // The key-value bucket is exempt from two checks, because it is meant to keep only the last values of each key.
   const isBucket = config.name?.startsWith('KV_') === true;
   const checks: readonly (readonly [boolean, string])[] = [
     [actual < replicas, `num_replicas ${actual} although NATS_REPLICAS is ${replicas}`],

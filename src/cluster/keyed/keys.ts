@@ -10,14 +10,20 @@ export const KEY_SPACE = { kind: 'cluster.keys', key: 'partitions' } as const;
 export const MOVE_KIND = 'cluster.move';
 
 export interface Move {
-  /** Tells it from a move that a lost catalog has made. Absent until the catalog has the derived records. */
+  /**
+   * Distinguishes this move from a move that an earlier, lost catalog has made. Absent until the catalog has the derived
+   * records.
+   */
   readonly id?: string;
   readonly kinds: readonly KeyedKind[];
 }
 
 type Registry = Pick<RegistryView, 'get'>;
 
-/** 1 in a store before format 13, and in a catalog that has not been loaded. */
+/**
+ * The number of partitions over which keys are spread, including the controller. It is 1 in a store before format 13, and in
+ * a catalog that has not been loaded.
+ */
 export function keySpaceOf(catalog: Registry): number {
   return catalog.get<number>(KEY_SPACE.kind, KEY_SPACE.key)?.value ?? 1;
 }

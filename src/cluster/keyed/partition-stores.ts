@@ -62,7 +62,7 @@ export class PartitionStores implements PartitionRecords {
       async change(changes) {
         if (own.get(partition) !== opened) throw notLeader();
         if (partition === CONTROLLER) return access.change(changes);
-        // A partition drains when it is handed over, although its node goes on serving.
+        // Do not pass on `draining`. A partition drains when it is handed over, although its node goes on serving.
         return broker.change(changes).catch((error: unknown) => {
           throw isInDoubt(error) ? asUnknown(error) : error;
         });

@@ -17,7 +17,7 @@ import { MOVE_KIND, moveIn, partitionOfKey, type Move } from './keys.js';
 import { recordSlices, type Selection } from './record-slices.js';
 
 const RETRY_MS = 200;
-/** A change of leader explains a few failures, so only this one is logged. */
+/** The attempt whose failure is logged. Earlier failures are expected during a change of leader. */
 const LOGGED_FAILURE = 10;
 /** All partitions of a node move their records at once, so each takes this part of a slice of the catalog. */
 const SLICE_PART = 1 / 2;
@@ -88,7 +88,7 @@ export class StateHost {
   /** Never rejects. */
   async #repeat(task: Task, work: () => Promise<void>): Promise<void> {
     const { clock, log } = this.#parts;
-    // `update` may have been called in the middle of a change of the catalog.
+    // Yield first, because `update` may have been called in the middle of a change of the catalog.
     await Promise.resolve();
     for (let attempt = 1; this.#isRunning(task); attempt++) {
       try {
@@ -145,7 +145,7 @@ export class StateHost {
     const { registry } = task.store;
     const place = { kind: MOVE_KIND, key: this.#state.name };
     if (moveIn(registry, place.key) !== undefined) {
-      // The operator has accepted the loss of the catalog that these records belong to.
+      // Delete the records of an earlier move first. They belong to a catalog whose loss the operator has accepted.
       for await (const entries of recordSlices(registry, { ...share, hasKey: () => true }))
         await this.#write(task, entries.map(removal));
     }

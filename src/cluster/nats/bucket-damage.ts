@@ -17,7 +17,10 @@ interface BucketDamageParts {
   readonly log: Log;
 }
 
-/** Names the bucket's leader while it lacks records that are never deleted. Only the leader's replica can be read by key. */
+/**
+ * Reports a problem that names the bucket's leading server, for as long as that server lacks records that are never deleted.
+ * The other replicas are not checked, because only the leader's replica can be read by key.
+ */
 export class BucketDamage {
   readonly #parts: BucketDamageParts;
   #keys: readonly string[] | undefined;

@@ -9,7 +9,10 @@ import { BrokerError } from '../../core/errors.js';
 const CONSUMER_LIMIT = 10026;
 /** JetStream's code for "no applicable tiered limit". */
 const NO_TIER = 10120;
-/** A node that has just started holds a second consumer for a moment, so a full account is tried again. */
+/**
+ * How often a watch is tried when the account has no consumer left. A node that has just started holds a second consumer for
+ * a moment.
+ */
 const TRIES = 4;
 const RETRY_MS = 250;
 
@@ -42,7 +45,10 @@ export async function watchBucket(kv: KV, parts: WatchParts): ReturnType<KV['wat
   }
 }
 
-/** NATS would keep the consumer of a stopped node for five minutes. A node whose new consumer is deleted by mistake starts another watch. */
+/**
+ * Deletes the watch consumers that no client is bound to, because NATS would keep a stopped node's consumer for five
+ * minutes. If a new consumer is deleted by mistake, its node starts another watch.
+ */
 async function deleteUnusedConsumers({ nc, bucket }: WatchParts): Promise<void> {
   const { consumers } = await jetstreamManager(nc, { checkAPI: false });
   for await (const { stream_name: stream, name, push_bound: isBound, config } of consumers.list(

@@ -66,7 +66,10 @@ export class BusCalls {
     });
   }
 
-  /** A request of several frames may pause between them, so the later ones for its node and service wait for it. */
+  /**
+   * Sends a request after the earlier requests to the same node and service. A request of several frames may pause between
+   * its frames, and later requests must not overtake it.
+   */
   #sendInOrder(to: string, service: string, call: number, body: Uint8Array): void {
     const head = { kind: FrameKind.request, call, caller: this.#sender.self, service };
     const send = async (): Promise<void> => {

@@ -180,7 +180,8 @@ export class BusStreams {
         endpoint.stream.credited(Buffer.from(frame.payload).readUInt32LE(0));
         return;
       case FrameKind.probe:
-        // The other end probes only a stream that it has accepted.
+        // Fail the stream if a frame or credit is missing. That includes the `opened` frame, because the other end probes
+        // only a stream that it has accepted.
         if (
           endpoint.opening !== undefined ||
           frame.part !== endpoint.nextPart ||

@@ -1,8 +1,9 @@
 import { RequestError, RequestOne } from '@nats-io/transport-node';
 
 /*
- * NATS's client 3.3 cancels each request after its answer or timeout. It builds an error with a stack trace for that, which no caller sees,
- * even with `noAsyncTraces`. Connections with that option share one error instead.
+ * Patches the NATS client 3.3, which cancels each request after its answer or timeout and builds an error with a stack trace
+ * for that, even with `noAsyncTraces`. No caller sees that error, so connections with that option share a single error
+ * instead.
  */
 const CANCELLED = new RequestError('cancelled');
 

@@ -92,7 +92,7 @@ function checkGreeting(
     if (offersTls(info)) {
       // The client starts TLS next, with these options.
       transport.options = secure;
-      // Anyone on the network could have added more to the plaintext greeting.
+      // Pass on only the parsed greeting. Anyone on the network could have appended more plaintext to it.
       transport.yields = [Buffer.from(`INFO ${JSON.stringify(info)}\r\n`)];
     } else if (policy.isRequired) throw new Error(NO_TLS);
     return info;

@@ -212,7 +212,8 @@ class NatsCoordinator implements Coordinator {
   }
 
   async acquire(name: string): Promise<AcquiredLeadership | undefined> {
-    // A new leader takes a node that is not a member for gone: it requeues that node's messages, and may drop its queues.
+    // Acquire nothing until the members are loaded. A new leader treats a node that it does not know as gone: it requeues
+    // that node's messages, and may drop its queues.
     if (!this.#isLoaded) await within(this.#options.clock, this.#times.leaseMs, this.#loaded.promise);
     if (this.#closing !== undefined) throw new BrokerError('draining', 'The cluster coordinator is closed');
     if (!this.#isLoaded)
@@ -266,7 +267,8 @@ class NatsCoordinator implements Coordinator {
   }
 
   async #tick(): Promise<void> {
-    // A new watch needs a leader for all of JetStream, and NATS may place it on a silent server. Reads need only the bucket's leader.
+    // Read the members' keys directly while the watch is silent. A new watch needs a leader for all of JetStream, and NATS
+    // may place it on a silent server, whereas reads need only the bucket's leader.
     if (this.#isWatchSilent) void this.#members.refresh();
     const now = this.#options.monotonicMs();
     // The watch has delivered nothing for several intervals, not even this node's own heartbeats, so it is restarted.
@@ -304,7 +306,8 @@ class NatsCoordinator implements Coordinator {
     this.#members.noteContact();
     if (entry.key.startsWith(MEMBERS)) this.#members.onUpdate(entry);
     else if (entry.key.startsWith(LEADERSHIPS)) this.#leaderships.onUpdate(entry);
-    // The client marks the last of the stored entries as an update too.
+    // The first entry with `isUpdate` ends the loading, because the client also sets that flag on the last of the stored
+    // entries.
     this.#isLoaded ||= entry.isUpdate;
     if (this.#isLoaded) this.#loaded.resolve(undefined);
     if (entry.key !== memberKey(this.self.id)) return;

@@ -4,9 +4,9 @@ import type { ClusterInfo, StreamInfo } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 
 const TIMEOUT_MS = 1_000;
-/** Enough that one failed server is unlikely to have led them all. */
+/** The most streams to probe. That is enough that one failed server is unlikely to have led them all. */
 const STREAMS_MAX = 16;
-/** A replica answers its leader every second. */
+/** A replica counts as answering if it was active within this time. It normally answers its leader every second. */
 const ACTIVE_NS_MAX = 2e9;
 
 /** `unknown`: nothing answered, so either the server is isolated or all streams are electing a leader. */

@@ -48,7 +48,10 @@ export class Leaderships {
   readonly #parts: LeadershipsParts;
   readonly #held = new Map<string, Held>();
   readonly #acquiring = new Set<string>();
-  /** The last record seen of each leadership. None is ever deleted, so it stands in for one that a damaged replica has lost. */
+  /**
+   * The last record seen of each leadership. Records are never deleted from the bucket, so this copy stands in for a record
+   * that a damaged replica has lost.
+   */
   readonly #seen = new Map<string, LeadershipRecord>();
 
   constructor(parts: LeadershipsParts) {
@@ -210,7 +213,10 @@ export class Leaderships {
   }
 }
 
-/** A record that the bucket has lost has no revision, so no deletion of its holder's key is known to be later. */
+/**
+ * The holder that a leadership record names. If the bucket has lost the record, its revision is unknown. Infinity is used
+ * then, so that no deletion of the holder's key counts as later than the record.
+ */
 function holderOf(id: string, term: number, revision: number): Holder {
   return { id, term, revision: revision === 0 ? Infinity : revision };
 }

@@ -7,7 +7,10 @@ const GRACE_SHARE = 0.75;
 interface SeenRevision {
   readonly revision: number;
   readonly seenAt: number;
-  /** The end of the first short outage since then. Later ones do not count, or a slow bucket would let no lease end. */
+  /**
+   * When the first short outage of the bucket after `seenAt` ended. Later outages do not count, because with a slow bucket
+   * no lease would ever end.
+   */
   resumedAt?: number;
 }
 
@@ -38,7 +41,8 @@ export class LeaseWatch {
   /** Records that an update or a reply has arrived from the bucket. */
   noteContact(now: number): void {
     if (now - this.#contactAt > this.#outOfContactMs) this.#contactSince = now;
-    // Half of that time is enough to drop both renewals that a holder can attempt within its lease.
+    // Also give the holders time to renew after a gap of half that length, which is enough to drop both renewals that a
+    // holder can attempt within its lease.
     if (now - this.#contactAt > this.#outOfContactMs / 2)
       for (const seen of this.#seen.values()) seen.resumedAt ??= now;
     this.#contactAt = now;

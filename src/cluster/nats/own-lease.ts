@@ -151,7 +151,7 @@ export class OwnLease {
       await this.#renew();
     } catch (error) {
       if (!isConflict(error)) throw error;
-      // An earlier attempt to join has stored its heartbeat, and has not got the reply.
+      // Continue from the stored revision. An earlier attempt to join has stored its heartbeat, but did not get the reply.
       this.#revision = (await this.#parts.kv.get(memberKey(this.#parts.id)))?.revision ?? 0;
       await this.#renew();
     }
@@ -180,7 +180,8 @@ export class OwnLease {
     const now = this.#parts.monotonicMs();
     const wallMs = this.#parts.clock.now();
     const wasMs = this.#offsetMs;
-    // The process may have been descheduled since `now`. That would raise the offset, and the next check would see a set-back.
+    // Read the monotonic clock again. If the process was descheduled since `now`, the old reading would raise the offset,
+    // and the next check would conclude that the wall clock was set back.
     this.#offsetMs = wallMs - this.#parts.monotonicMs();
     const sinceMs = Math.max(now - this.#proven.monotonicMs, wallMs - this.#proven.wallMs);
     const isSetBack = wallMs - now < wasMs - JUMP_MS;

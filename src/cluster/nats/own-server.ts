@@ -39,7 +39,10 @@ export class OwnServer {
     this.#parts = parts;
   }
 
-  /** Once true, it stays true for the term. A node does not wait while no other takes partitions. */
+  /**
+   * Whether this node may take partitions. Once true, it stays true for the term. A node does not wait if no other node
+   * takes partitions.
+   */
   get isReady(): boolean {
     const { nc, coordinator } = this.#parts;
     const { term } = coordinator.leaseTerm;

@@ -4,7 +4,7 @@ import type { Clock } from '../../base/clock.js';
 import { EXTENDED_LEASES_MAX, type WitnessStreams } from './witness.js';
 
 const TIMEOUT_MS = 1_000;
-/** Enough that one server is unlikely to lead them all. */
+/** The most streams to consider. That is enough that one server is unlikely to lead them all. */
 const CANDIDATES_MAX = 16;
 
 /** A stream that captures the subjects with this prefix. */
@@ -29,8 +29,9 @@ export class NatsWitnessStreams implements WitnessStreams {
   }
 
   /**
-   * The stream's leader must not be the bucket's. It should not be this node's server either, or the other nodes would wait for its
-   * election before they end the term of a failed host.
+   * Chooses a stream that is not led by the bucket's leader. It prefers a stream that is not led by this node's server
+   * either. Otherwise, after this host failed, the other nodes would have to wait for that stream's election before they
+   * could end its term.
    */
   async choose(current: string | undefined): Promise<string | undefined> {
     const { nc, bucketStream } = this.#parts;
@@ -58,7 +59,8 @@ export class NatsWitnessStreams implements WitnessStreams {
       timeout: TIMEOUT_MS,
       expect,
     });
-    // A message would pin a whole block of the server's file. It matters only while a heartbeat that preceded it can be extended.
+    // Purge the message later, because it would keep a whole block of the server's file on disk. It is needed only while a
+    // heartbeat that preceded it can be extended.
     const filter = subject.replace(/[^.]*$/, '>');
     const purge = async (): Promise<unknown> =>
       (await this.#manager()).streams.purge(stream, { filter, seq: seq + 1 });
@@ -66,7 +68,10 @@ export class NatsWitnessStreams implements WitnessStreams {
     return seq;
   }
 
-  /** A stream that was never written to has none here, because its journal would take a message in it for a sign of damage. */
+  /**
+   * The server that leads the stream. Undefined for a stream that was never written to, which must not be a witness, because
+   * its journal would take a message in it for a sign of damage.
+   */
   async #leaderOf(stream: string): Promise<string | undefined> {
     const info = await (await this.#manager()).streams.info(stream).catch(() => undefined);
     return info?.state.last_seq === 0 ? undefined : info?.cluster?.leader;

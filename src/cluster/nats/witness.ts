@@ -26,7 +26,7 @@ interface SharedParts {
 interface OwnWitnessParts extends SharedParts {
   readonly self: string;
   readonly witnesses: WitnessStreams;
-  /** A node of an older release would end a term without writing to its witness. */
+  /** Whether all nodes know about witnesses. A node of an older release would end a term without writing to its witness. */
   readonly isKnownToAll: () => boolean;
 }
 
@@ -61,8 +61,9 @@ export class OwnWitness {
   }
 
   /**
-   * Returns true if the witness has changed. It changes only between two heartbeats, so every heartbeat that may be in the bucket names
-   * the one that `extend` uses. After a late heartbeat, another node may have written to it.
+   * Call after each stored heartbeat. Returns true if the witness has changed. The witness changes only between two
+   * heartbeats, so every heartbeat that may be in the bucket names the witness that `extend` uses. It is replaced after it
+   * was used, and after a late heartbeat, when another node may have written to it.
    */
   heartbeatStored({ isLate }: { isLate: boolean }): boolean {
     const witness = this.#witness;
@@ -150,7 +151,10 @@ export class WitnessFences {
     this.#fences.delete(id);
   }
 
-  /** A member that has crashed has never written to its witness, so there is no extension to wait for. */
+  /**
+   * Writes to a member's witness, so that the member cannot extend its lease again. If the member had written there, its
+   * last extension must still expire. If it had not, as after a crash, there is nothing to wait for.
+   */
   async #write(fence: Fence, witness: string): Promise<void> {
     const { witnesses, times, monotonicMs } = this.#parts;
     if (witnesses === undefined) return;

@@ -27,7 +27,7 @@ export interface Need {
   readonly events?: Need['of'] | undefined;
   /** The call delivers outbox messages with these envelopes. */
   readonly outboxTargets?: readonly Envelope[];
-  /** The call runs when it can wait no longer, because it ends leases that might never end otherwise. */
+  /** Run the call instead of failing it when it can wait no longer, because it ends leases that might never end otherwise. */
   readonly mustRun?: boolean;
 }
 
@@ -37,7 +37,7 @@ interface Waiting {
   readonly giveUp: () => void;
   readonly reject: (error: unknown) => void;
   readonly timer: Timer;
-  /** This node's catalog now has everything that the caller's had. */
+  /** This node's catalog has caught up since the call arrived, so it has every change that the calling node knew. */
   isCaughtUp: boolean;
 }
 
@@ -50,8 +50,9 @@ export interface AdmissionGateParts extends Patience {
 }
 
 /**
- * The admission gate: admits calls in order, once the catalog is current and their channels match it. While the controller does not
- * answer, the calls that need it step aside, and the order holds for each channel. So do the calls for a channel under a deletion hold.
+ * Admits calls in order, once the catalog is current and their channels match it. Two kinds of calls step aside, so that
+ * they do not hold up other channels: those that need the controller while it does not answer, and those for a channel under
+ * a deletion hold. The calls for each channel still keep their order.
  */
 export class AdmissionGate {
   readonly #parts: AdmissionGateParts;
@@ -135,7 +136,10 @@ export class AdmissionGate {
     this.#waiting.clear();
   }
 
-  /** A hold can outlast a call. All calls aside then fail in order, or a later one would overtake the retry of this one. */
+  /**
+   * Gives up on a call that has waited too long. If it had stepped aside during a deletion hold, all calls that have stepped
+   * aside are given up in order. Otherwise a later call would overtake the retry of this call.
+   */
   #timeOut(waiting: Waiting): void {
     const isHeld = this.#aside.has(waiting) && !this.#parts.heldNames.isEmpty;
     for (const one of isHeld ? this.#aside : [waiting]) {
@@ -180,7 +184,8 @@ export class AdmissionGate {
         this.admitWaiting();
       });
     }
-    // It also frees the calls that stepped aside behind one that has timed out.
+    // Let the calls step aside if the controller does not answer in time. The timer also frees the calls that stepped aside
+    // behind a call that has since timed out.
     this.#timer ??= this.#parts.clock.after(PATIENCE_MS, () => {
       this.#catchingUp = 'overdue';
       this.#lineUpAgain();

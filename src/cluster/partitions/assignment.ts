@@ -20,11 +20,10 @@ export function scoreOf(name: string, partition: number): number {
 }
 
 /**
- * Assigns every partition but the controller by rendezvous hashing with bounded loads: in score order, until
- * a member has its share. Shares differ by at most one, and a join or leave moves few other partitions.
- *
- * The `present` leaders come first, so that a partition moves only from a member that has more than its share. Carrying out a part of
- * the result does not change the rest.
+ * Assigns every partition but the controller by rendezvous hashing with bounded loads: in score order, until a member has
+ * its share. Shares differ by at most one, and a join or leave moves few other partitions. The current leaders in `present`
+ * are preferred, so a partition moves only from a member that has more than its share. Making some of the resulting moves
+ * does not change the remaining moves.
  */
 export function assign(
   takers: readonly Taker[],

@@ -19,7 +19,10 @@ export interface BalancerParts extends ReplicaParts<OwnPartition> {
   /** How often the assignment is checked. */
   readonly pollMs: number;
   readonly monotonicMs: () => number;
-  /** A node that cannot reach a living leader of the controller hands over its partitions. */
+  /**
+   * Whether this node reaches the controller's leader. If it cannot, although that leader is alive, the node hands over its
+   * partitions.
+   */
   readonly reachesController: () => boolean;
   /** While this is false, the node hands over its partitions and acquires none. */
   readonly mayLead?: () => boolean;
@@ -49,7 +52,7 @@ export class Balancer {
   /** Counts the coordinator's updates about members and leaders. */
   #updates = 0;
   readonly #reach = new ControllerReach();
-  /** By member: what its last report said about the assignment. */
+  /** By member: the parts of its last report that affect the assignment, as JSON. */
   readonly #gists = new Map<string, string>();
   #isResting = false;
   #isClosed = false;
@@ -141,8 +144,9 @@ export class Balancer {
   #poll(): void {
     this.#timer?.cancel();
     const { coordinator, reachesController, clock, pollMs } = this.#parts;
-    // Two NATS servers may be unable to reach each other while both reach the one that holds the leases.
-    // A node without a node lease cannot tell, because no node has one while NATS elects a leader.
+    // Check whether this node is cut off from the controller's leader: two NATS servers may be unable to reach each other
+    // while both reach the server that holds the leases. Skip the check while this node has no node lease, because no node
+    // has a lease while NATS elects its own leader.
     const missesLeader =
       !reachesController() && !this.replicas.some(({ leadership }) => leadership?.held === false);
     this.#reach.poll(
@@ -212,7 +216,8 @@ export class Balancer {
   async #acquire(replica: Replica): Promise<void> {
     const updates = this.#updates;
     await replica.acquire();
-    // The leader may have resigned while the refusal was on its way.
+    // Plan again if members or leaders changed meanwhile. The leader may have resigned while the refusal to acquire was on
+    // its way.
     if (this.#updates !== updates) this.#rebalance();
   }
 
@@ -234,7 +239,10 @@ function countAhead({ leaders, present }: Plan, partition: number): number {
     .length;
 }
 
-/** A former leader's last heartbeat may still claim a partition, so the highest epoch counts. */
+/**
+ * Returns each partition's current leader, which is the member that reports the highest epoch. A former leader's last
+ * heartbeat may still list the partition.
+ */
 function presentLeaders(reports: ReadonlyMap<string, Report>): ReadonlyMap<number, string> {
   const claims = [...reports].flatMap(([id, { owns }]) =>
     owns.map(({ partition, epoch }) => ({ id, partition, epoch })),

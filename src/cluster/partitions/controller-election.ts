@@ -18,7 +18,7 @@ import { controllerReportOf, type ControllerReport } from './reports.js';
 
 /** How often a follower asks for the leadership while it knows of no leader with a valid node lease. */
 const POLL_MS = 150;
-/** The head start of each follower that is ahead in line. */
+/** How long a follower waits for each follower that is ahead of it in line, before it asks for the leadership. */
 const HEAD_START_MS = 2 * POLL_MS;
 /** How often a stopping leader checks whether a follower has caught up. */
 const SUCCESSOR_POLL_MS = 20;
@@ -42,7 +42,10 @@ interface ElectionRules {
   readonly isGateway: boolean;
   /** While this is false, the node only follows. It reports itself as a gateway, so that nodes of any release do not wait for it. */
   readonly mayLead?: () => boolean;
-  /** While this is false, the node counts as loading: it leads only if no follower is ready, because its check needs some leader. */
+  /**
+   * Whether the node has checked its configuration. Until then it counts as loading, and leads only if no follower is ready.
+   * It must be able to lead then, because the check needs a leader.
+   */
   readonly isChecked?: () => boolean;
 }
 
@@ -74,7 +77,7 @@ export class ControllerElection {
     this.#isChecked = isChecked;
     this.#mayLead = mayLead;
     this.#isGateway = isGateway;
-    // Only a node that is still starting listens to these.
+    // Avoid unhandled rejections: only a node that is still starting awaits these promises.
     for (const { promise } of [this.#leading, this.#failed]) promise.catch(() => undefined);
   }
 
@@ -196,7 +199,10 @@ export class ControllerElection {
       await replica.acquire();
   }
 
-  /** Followers line up by their ids, because NATS 2.9 may grant two simultaneous requests, and then both nodes lose the leadership. */
+  /**
+   * Whether it is this follower's turn to ask for the leadership. Followers line up by their ids, because NATS 2.9 may grant
+   * two simultaneous requests, and then both nodes lose the leadership.
+   */
   async #isNextInLine({ coordinator, monotonicMs }: ElectionParts, followers: string[]): Promise<boolean> {
     const ahead = followers.filter((id) => id < coordinator.self.id).length;
     if (ahead === 0) return true;

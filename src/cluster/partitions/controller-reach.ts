@@ -2,16 +2,25 @@ import { CONTROLLER } from '../../core/ports/peer-partitions.js';
 import type { Member } from '../contract.js';
 import { reportOf } from './reports.js';
 
-/** About one node lease of the balancer's polls. */
+/**
+ * After this many of the balancer's polls without the controller's leader, a node can count as cut off. They take about as
+ * long as a node lease.
+ */
 const CUT_OFF_POLLS = 20;
 
-/** Tells a node that is cut off from the controller's leader from one whose leader has died and is still in the member list. */
+/**
+ * Detects that this node is cut off from the controller's leader. A leader that has died stays in the member list for a
+ * while, but unlike a living leader it sends no new heartbeats.
+ */
 export class ControllerReach {
   isCutOff = false;
   #polls = 0;
   #leader: Member | undefined;
 
-  /** Call it at each poll, with the other members if this node misses the leader, and otherwise with none. */
+  /**
+   * Call this at each poll. Pass the other members if this node cannot reach the controller's leader, and otherwise an empty
+   * list.
+   */
   poll(others: readonly Member[]): void {
     const before = this.#leader;
     const leader = others.find((one) => reportOf(one).owns.some(({ partition }) => partition === CONTROLLER));

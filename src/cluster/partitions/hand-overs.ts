@@ -1,7 +1,10 @@
 import type { AcquiredLeadership } from '../contract.js';
 import type { Report } from './reports.js';
 
-/** One more hand-over runs at a time for each this many partitions, so that all of them take about as long in any cluster. */
+/**
+ * A node runs one hand-over at a time for every this many partitions of the cluster, so that moving all its partitions takes
+ * about as long in any cluster.
+ */
 const PARTITIONS_PER_TURN = 16;
 /** After this many of the balancer's polls, a successor that does not serve yet no longer holds up the others. */
 const PATIENCE_POLLS = 10;
@@ -18,7 +21,10 @@ interface Leader {
   handOver(): void;
 }
 
-/** Lets a node's partitions move in turns. Take-overs that run together slow each other down, and each partition pauses during its own. */
+/**
+ * Limits how many of a node's partitions are handed over at once. Take-overs that run together slow each other down, and a
+ * partition pauses during its take-over.
+ */
 export class HandOvers {
   readonly #parts: HandOversParts;
   readonly #begun = new WeakSet<Leader>();
@@ -35,7 +41,10 @@ export class HandOvers {
     return this.#running.size === 0;
   }
 
-  /** Does nothing unless it is this partition's turn. Its successor takes `ahead` partitions first, from any node. */
+  /**
+   * Begins the hand-over if it is this partition's turn, and otherwise does nothing. `ahead` is the number of partitions,
+   * from any node, that the successor takes before this partition.
+   */
   begin(leader: Leader, ahead = 0): void {
     const { pollMs, monotonicMs } = this.#parts;
     const place = this.#places.get(leader);

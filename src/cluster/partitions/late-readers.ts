@@ -12,7 +12,7 @@ interface LateConsumerParts {
   readonly reach: Reach<Consume>;
   /** Decides whether to attach again, with the remaining credit, after an error or cancellation. */
   readonly goesOn: (reason: BrokerError) => boolean;
-  /** Called when it is cancelled by either side. */
+  /** Called when the consumer is cancelled, by its client or by the broker. */
   readonly onEnd?: () => void;
 }
 

@@ -10,13 +10,14 @@ const OFFSETS_PER_GENERATION = 1e12;
 const SKIPPED = { kind: GENERATION.kind, key: 'skipped' } as const;
 
 /**
- * Consumers keep their offsets outside the partition, and would pass over new records that got the offsets of lost ones. So after an
- * accepted loss, each batch log continues far ahead. Its consumers cross the gap as they cross one that compaction has left.
+ * After an operator has accepted the loss of a partition's data, makes each batch log continue at a far higher offset.
+ * Consumers keep their offsets outside the partition, and would skip new records that reused the offsets of lost records.
+ * They cross the gap as they cross a gap that compaction has left.
  */
 export class LostOffsets {
   readonly #broker: OpenBroker;
   readonly #generation: number;
-  /** False until `finish` has run, if there ever was a loss. */
+  /** Whether every log has skipped its offsets. After a loss, it is false until `finish` has run. */
   areSkipped: boolean;
 
   constructor(broker: OpenBroker, generation: number) {
@@ -30,14 +31,14 @@ export class LostOffsets {
     return (this.#broker.registry.get<number>(SKIPPED.kind, SKIPPED.key)?.value ?? 0) >= this.#generation;
   }
 
-  /** Call it before the log is served. */
+  /** Moves a batch log's next offset beyond the lost offsets. Call it before the log is served. */
   async skipIn(channel: ChannelName): Promise<void> {
     if (this.wereSkippedEarlier() || this.#broker.logStats(channel)?.settings.batchFormat === undefined)
       return;
     await this.#broker.batches.append({
       channel,
       offsetMin: this.#generation * OFFSETS_PER_GENERATION,
-      // Consumers do not see a marker, and this one ends no transaction.
+      // Append a transaction marker, because consumers do not see markers. It has no producer, so it ends no transaction.
       kind: 'commit',
       producerId: NO_PRODUCER,
       producerEpoch: 0,
@@ -49,7 +50,7 @@ export class LostOffsets {
     });
   }
 
-  /** Logs that are created from now on begin at offset 0. */
+  /** Records that all logs have skipped. Logs that are created from now on begin at offset 0. */
   async finish(): Promise<void> {
     if (!this.wereSkippedEarlier())
       await this.#broker.change([{ do: 'put', ...SKIPPED, value: this.#generation }]);

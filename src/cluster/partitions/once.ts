@@ -12,7 +12,10 @@ import type { Opened } from './replica.js';
 export interface ResultCodec<T> {
   readonly write: (w: ByteWriter, result: T) => void;
   readonly read: (r: ByteReader) => T;
-  /** A part of the call's effect may be in a later entry than its result, and repeating it does no harm. */
+  /**
+   * A repeated call runs again even if its result is stored. Part of its effect may be in a later journal entry than its
+   * result, and repeating the call does no harm.
+   */
   readonly runsAgain?: true;
 }
 
@@ -21,7 +24,10 @@ const send: ResultCodec<readonly SendOutcome[]> = {
   read: (r) => answers.readOutcomes(r, { names: new NamesIn() }),
 };
 
-/** The journal has a result in the encoding of its answer to another node. */
+/**
+ * The codecs for the results that the journal stores. A result is stored in the same encoding in which it is sent to another
+ * node.
+ */
 export const RESULTS = {
   send,
   commit: {
@@ -45,7 +51,10 @@ export async function recall<T>(
   return codec.read(new ByteReader(stored));
 }
 
-/** Runs a numbered call, unless this leader or an earlier one has. A repeated call gets its first answer. */
+/**
+ * Runs a numbered call, unless this leader or an earlier leader has already run it. A repeated call gets the answer of its
+ * first run.
+ */
 export function once<T>(
   opened: Opened,
   call: CallNumber | undefined,
@@ -65,12 +74,13 @@ export function once<T>(
   outcome.encode = stored === undefined ? codec.write : undefined;
   const answer = (stored === undefined ? run() : repeat(stored)).catch((caught: unknown) => {
     if (!isOutage(caught) || caught instanceof NotHere) throw caught;
-    // A write that failed here may still reach the next leader, so a later refusal proves nothing.
+    // Once an attempt is in doubt, the call stays in doubt. A write that failed here may still reach the next leader, so a
+    // later refusal does not prove that the call had no effect.
     outcome.isInDoubt ||=
       outcome.stored !== undefined || (caught as BrokerError).errorCode === 'outcome-unknown';
     if (!outcome.isInDoubt && !isInDoubt(caught)) throw caught;
     outcome.answer = undefined;
-    // A call that runs again takes no turn.
+    // Make the node's later calls wait for the repeat of this call. Calls with `runsAgain` are not part of that order.
     if (codec.runsAgain !== true) opened.broker.calls.failed(call, caught);
     throw asUnknown(caught);
   });

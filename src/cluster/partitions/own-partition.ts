@@ -57,7 +57,10 @@ export interface OwnPartitionParts extends Pick<ReconcilerParts, 'generation'>, 
 
 const EVERYTHING: Need = { kind: 'queue', of: [], all: true };
 
-/** The leader's own node, whose clients have had what it holds. */
+/**
+ * The lease holder for the leader's own node. Its deliveries cross no link and have reached their clients, so a lease that
+ * runs out has simply expired.
+ */
 function ownHolder(node: string): LeaseHolder {
   return { node, causeOfExpiry: () => 'expired' };
 }
@@ -193,7 +196,8 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
     const inTurn = (): Promise<T> => {
       if (call === undefined) return run();
       const { calls } = this.broker;
-      // A claim may have restored its entry while it waited for the take-over.
+      // Look for a stored result again. A claim may have restored the call's journal entry while the call waited for the
+      // take-over.
       const stored = calls.of(call)?.stored;
       if (stored !== undefined) return recall(this, codec, stored);
       if (calls.takeTurn(call)) return run();
@@ -210,7 +214,7 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
     this.leases.reclaim(holder, unstored, locks);
     this.leases.keepUnderLocks([...unstored, ...(underLocks ?? [])], underLocks === undefined ? [] : locks);
     const ended = this.leases.reclaim(holder, held, []);
-    // The node's next confirmation repeats them.
+    // Apply the claimed settlements, and ignore failures: the node's next `confirm` repeats them.
     for (const request of settled) this.#settleAgain(request).catch(() => undefined);
     return { isLate: !this.isTakingOver, ended };
   }
@@ -222,9 +226,12 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
     if (!this.leadership.held) throw notLeader();
   }
 
-  /** Nobody waits for the outcome, so a message whose settlement is refused, as by a missing target, must not stay in flight. */
+  /**
+   * Applies a settlement that a node repeats. If it fails, for example because its target is missing, the messages are
+   * requeued. No client waits for the outcome, so they would otherwise stay in flight.
+   */
   #settleAgain(request: queues.SettleRequest): Promise<unknown> {
-    // It is part of a claim, so it must not wait for the take-over.
+    // Bypass the take-over. The settlement is part of a claim, and the take-over waits for the claims.
     const settle = (one: queues.SettleRequest): Promise<unknown> =>
       this.#hasEnded
         ? Promise.reject(new NotHere())
@@ -242,7 +249,8 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
     const events = options?.append;
     const all = events !== undefined && events.length > 0;
     const need: Need = { kind: 'queue', of: messages, anywhere: options?.together === true, all, events };
-    // Without a number, the next leader could not recognize a send whose message has been delivered.
+    // Dispatch early only for a numbered call. Without a number, the next leader could not recognize the repeat of a send
+    // whose message has been delivered.
     const checked =
       options?.early === true && options.call === undefined ? { ...options, early: false } : options;
     return this.#store(options?.call, RESULTS.send, need, () => this.broker.send(messages, checked));
@@ -324,7 +332,8 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
 
   #settle(request: queues.SettleRequest): Promise<queues.SettleResult> {
     const { tokens, settlement } = request;
-    // The old settings may lack a dead-letter queue. So if it can wait no longer, its messages stay in their queue.
+    // If the queue's settings are still out of date when the settlement must run, requeue its messages instead. The old
+    // settings may lack a dead-letter queue.
     const settle = (): Promise<queues.SettleResult> =>
       this.broker.settle(
         this.#lacksSettings(request)
@@ -338,7 +347,7 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
       : this.#gate.pass({ kind: 'queue', of, anywhere: true, mustRun: true }, settle);
   }
 
-  /** Whether the settlement could dead-letter a message whose queue has yet to get a confirmed change. */
+  /** Whether the settlement could dead-letter a message while its queue's settings here may be older than the catalog's. */
   #lacksSettings({ tokens, settlement }: queues.SettleRequest): boolean {
     const { access } = this.#parts;
     if (settlement.kind === 'reject' && !access.isCurrent) return true;

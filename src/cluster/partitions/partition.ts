@@ -52,7 +52,7 @@ export interface ClaimAnswer {
 export interface ConsumerPlace {
   /** Unique on its node. */
   readonly id: number;
-  /** Unix ms at which it began. See also `UNCERTAIN_RANK`. */
+  /** When the consumer was created, in Unix ms. See also `UNCERTAIN_RANK`. */
   readonly since: number;
   /** See `Consumer.active`. Absent when it attaches for the first time. */
   readonly wasActive?: boolean;
@@ -104,7 +104,7 @@ export interface Partition extends Pick<Broker, Operations> {
 /** A partition as its leader serves it to other nodes. */
 export interface LedPartition extends Partition {
   readonly leases: Pick<NodeLeases, 'assign' | 'find' | 'isForeign'>;
-  /** It still waits for the nodes' claims. */
+  /** The leader still waits for the nodes' claims. */
   readonly isTakingOver?: boolean;
   /** The node is stopping, and stores no more messages. */
   readonly isDraining?: boolean;
@@ -123,7 +123,10 @@ export function isInDoubt(caught: unknown): boolean {
   return caught instanceof NotLeader || caught.kind === 'draining' || caught.errorCode === 'outcome-unknown';
 }
 
-/** It is never `draining`, so that the client does not leave this node because another one stops. */
+/**
+ * Converts an error into `unavailable` with an unknown outcome. The result is never `draining`, so that a client does not
+ * leave this node because another node is stopping.
+ */
 export function asUnknown(caught: unknown): BrokerError {
   const { kind, message } = BrokerError.from(caught);
   const options = { ...OUTCOME_UNKNOWN, cause: caught };

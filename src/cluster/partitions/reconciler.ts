@@ -36,11 +36,10 @@ export interface ReconcilerParts {
 }
 
 /**
- * The reconciler creates, updates and deletes a partition's channels to match the catalog. It compares state
- * instead of replaying events, so it does not matter how far an earlier leader got.
- *
- * That leader may have applied an unconfirmed change that this node lacks. So nothing is changed until the catalog has caught up with
- * the controller once. The channels that already match are served meanwhile.
+ * Creates, updates and deletes a partition's channels to match the catalog. It compares state instead of replaying events,
+ * so it does not matter how far an earlier leader got. It changes nothing until this node's catalog has caught up with the
+ * controller once, because an earlier leader may have applied an unconfirmed change that this node lacks. The channels that
+ * already match are served meanwhile.
  */
 export class Reconciler {
   readonly #parts: ReconcilerParts;
@@ -110,7 +109,7 @@ export class Reconciler {
     this.#running = this.#isCaughtUp ? this.#round() : this.#findMatching();
   }
 
-  /** A round that changes nothing. Never rejects. */
+  /** Marks the channels that already match the catalog as reconciled, without changing any channel. Never rejects. */
   async #findMatching(): Promise<void> {
     const { clock, onLogReconciled, onRoundEnd } = this.#parts;
     await Promise.resolve();
@@ -162,7 +161,10 @@ export class Reconciler {
     return access.change !== undefined && !hasAdopted(access.catalog.registry, partition);
   }
 
-  /** Records that every channel has been dealt with after a loss of this partition or of the controller. */
+  /**
+   * After a loss of this partition's or the controller's data, records that every channel has skipped its lost offsets or is
+   * back in the catalog.
+   */
   async #recordRecovery(): Promise<void> {
     const { access, partition } = this.#parts;
     if (!this.#lostOffsets.areSkipped) await this.#lostOffsets.finish();
@@ -187,7 +189,10 @@ export class Reconciler {
     if (kind === 'log') onLogReconciled(name);
   }
 
-  /** The channel's own record, if the catalog has neither listed nor deleted the channel. */
+  /**
+   * Returns the partition's own record of a channel that is unknown to the catalog: neither listed there, nor known to be
+   * deleted.
+   */
   #unknown(kind: ChannelKind, name: ChannelName): CreatedRecord | undefined {
     const { broker, access } = this.#parts;
     const made = broker.registry.get<CreatedRecord>(RECORD_KINDS[kind], name)?.value;

@@ -197,7 +197,10 @@ export class PartitionReplica<S extends Service> {
     }
   }
 
-  /** The first poll comes before anything is read, so it counts only if there is nothing to read. */
+  /**
+   * Updates `isCaughtUp` after a poll of the journal. The first poll comes before anything is read, so it counts only if
+   * there is nothing to read.
+   */
   #polled(lag: number): void {
     this.lag = lag;
     this.#polls++;

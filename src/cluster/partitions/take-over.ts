@@ -5,7 +5,10 @@ import type { LeaseToken } from '../../core/queue-types.js';
 
 /** Added to the Unix time at which a standby consumer began, so that it comes after all active ones. */
 const STANDBY_RANK = 2 ** 50;
-/** What its own node adds for an active consumer that may have lost its place, so that it comes between the two. */
+/**
+ * Added by a consumer's own node if the consumer was active but may have lost its place. It then comes after the active
+ * consumers and before the standby consumers.
+ */
 export const UNCERTAIN_RANK = STANDBY_RANK / 2;
 
 export interface TakeOverParts extends Patience {
@@ -17,8 +20,8 @@ export interface TakeOverParts extends Patience {
 }
 
 /**
- * The first moments of a partition's leader, in which the nodes reclaim their clients' messages and their consumers return. Other calls wait
- * meanwhile, so nothing is dispatched twice or out of order. See docs/adr/0090.
+ * The first phase of a partition's new leader, in which the nodes reclaim their clients' messages and attach their consumers
+ * again. Other calls wait meanwhile, so that nothing is dispatched twice or out of order. See docs/adr/0090.
  */
 export class TakeOver {
   readonly #leases: NodeLeases;
@@ -33,7 +36,7 @@ export class TakeOver {
     this.#leases = leases;
     this.#held = new HeldCalls(patience, "The channel's partition is changing its leader. Try again");
     const finish = (): void => this.#finish();
-    // This node asks itself too, so it must serve the partition first.
+    // Ask the nodes in a microtask. This node asks itself too, and must be serving the partition by then.
     queueMicrotask(() => void askNodes(this.#over.signal).then(finish, finish));
   }
 
@@ -41,20 +44,26 @@ export class TakeOver {
     return this.#isOver;
   }
 
-  /** The consumers of the former leader come first: the active ones, and then the others, each in the order in which they began. */
+  /**
+   * Holds a call until the take-over ends. The former leader's consumers are then released before other calls: first the
+   * active consumers, then the standby consumers, each from oldest to youngest.
+   */
   hold<T>(call: () => Promise<T>, place?: ConsumerPlace): Promise<T> {
     if (place?.wasActive === undefined) return this.#held.hold(call, { rank: Number.MAX_SAFE_INTEGER });
     return this.#held.hold(call, { rank: place.since + (place.wasActive ? 0 : STANDBY_RANK) });
   }
 
-  /** A client's settlement waits only if a claim could change its answer, or behind one that waits. Settlements are released first. */
+  /**
+   * Runs a client's settlement, or holds it if a claim could change its answer or an earlier settlement is held. Held
+   * settlements are released before all other calls.
+   */
   passSettlement<T>(tokens: readonly LeaseToken[], settle: () => Promise<T>): Promise<T> {
     if (this.#isOver) return settle();
     this.#holdsSettlements ||= tokens.some((token) => this.#leases.awaitsClaim(token));
     return this.#holdsSettlements ? this.#held.hold(settle, { rank: -STANDBY_RANK }) : settle();
   }
 
-  /** The leadership has ended. What was not reclaimed stays in flight for the next leader. */
+  /** Call when the leadership has ended. Messages that were not reclaimed stay in flight for the next leader. */
   close(): void {
     this.#stop();
     this.#held.refuse(new NotHere());

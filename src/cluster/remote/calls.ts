@@ -149,7 +149,7 @@ export const CALLS = {
     write: (w, deliveries, _names, leader) => leader.writeReceived(w, deliveries),
     read(r, attachment, [{ channel, sequences, dispatchMode }]) {
       const deliveries = attachment.readDeliveries(r);
-      // Deliveries that can no longer be acknowledged are parked again by the next leader.
+      // Fail if deliveries are missing, or can no longer be acknowledged. The next leader parks those messages again.
       if (deliveries.length < sequences.length || (dispatchMode.kind === 'auto' && attachment.isEnded))
         return Promise.reject(
           new BrokerError(

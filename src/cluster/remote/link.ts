@@ -183,7 +183,8 @@ export class Link {
   }
 
   #over(cause: unknown): void {
-    // A node that cannot be reached is tried many times a second, and those calls have had no effect.
+    // Warn only if calls may have reached the other node. A node that cannot be reached is tried many times a second, and
+    // those calls have had no effect.
     const hasCallsInDoubt =
       this.#parts.handlerOf === undefined && this.#seenUpTo > 0 && this.#sessions.size > 0;
     if (cause instanceof BrokerError)

@@ -1,6 +1,7 @@
 /**
- * The receives that are still running at a leader although their link has ended. Their node repeats them, and each repetition must
- * wait until the lost attempt's messages are back. It would otherwise miss a parked message, or get a group's messages out of order.
+ * Tracks the receives that are still running at a leader although their link has ended. Their node repeats them, and each
+ * repeat must wait until the lost attempt's messages are requeued. The repeat would otherwise miss a parked message, or get
+ * a group's messages out of order.
  */
 export class LostReceives {
   readonly #byNode = new Map<string, Promise<unknown>>();

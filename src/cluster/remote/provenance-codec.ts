@@ -10,7 +10,7 @@ import type { Transfer } from '../../core/queue-types.js';
  */
 const SAME = true;
 
-/** A transfer follows the list. */
+/** Writes the list, if it is needed, and then the transfer, if there is one. */
 export function writeProvenance(
   w: ByteWriter,
   messages: readonly OutgoingMessage[],
@@ -39,7 +39,7 @@ export function readProvenance(r: ByteReader, messages: readonly OutgoingMessage
   }
 }
 
-/** Call it after `readProvenance`. */
+/** Reads the transfer, if the frame has one. Call it after `readProvenance`. */
 export function readTransfer(r: ByteReader): Transfer | undefined {
   return r.done ? undefined : (readValue(r) as Transfer);
 }

@@ -4,7 +4,10 @@ import { Ask } from './protocol.js';
 import type { ServedPartition } from './served-partition.js';
 import { readValue, writeValue, type NamesOut } from './values.js';
 
-/** Both sides of a call between nodes whose request is a plain value. So is its answer, unless it has `write` and `read`. */
+/**
+ * Declares both sides of a call between nodes whose request is a plain value. The answer is a plain value too, unless the
+ * call has `write` and `read`.
+ */
 export interface RemoteCall<
   Args extends readonly unknown[] = readonly unknown[],
   Plain = unknown,

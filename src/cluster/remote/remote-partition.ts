@@ -114,7 +114,10 @@ class RemotePartition extends ChannelCalls implements Partition {
     return ask(this.#attachment, CALLS.reclaim, { ...claim, received: this.received });
   }
 
-  /** The leader takes every claim after the first as a confirmation. */
+  /**
+   * Sends the settlements as an otherwise empty claim. The leader treats every claim after a node's first as a call of
+   * `confirm`.
+   */
   async confirm(settled: readonly SettleRequest[]): Promise<void> {
     await ask(this.#attachment, CALLS.reclaim, { node: '', held: [], settled, locks: [] });
   }

@@ -56,9 +56,12 @@ const APPEND = 16;
 const MOVE = 32;
 const QUOTAS_EACH = 64;
 const QUOTAS_PASS = 128;
-/** All eight bits are taken. This combination, which no options have, goes in front of the flags. */
+/**
+ * A prefix byte that stands for `needsValidAcks`, because all eight bits of the flags are taken. No real options have this
+ * combination of flags.
+ */
 const VALID_ACKS_PREFIX = QUOTAS_EACH | QUOTAS_PASS;
-/** Another such combination, which goes first. Only a numbered call has it. */
+/** A prefix byte that stands for `early`, and precedes `VALID_ACKS_PREFIX`. It is sent only with a numbered call. */
 const EARLY_PREFIX = VALID_ACKS_PREFIX | 1;
 
 export function writeSendOptions(w: ByteWriter, names: NamesOut, options: SendOptions): void {
@@ -110,7 +113,7 @@ export function leaseMsOf(dispatchMode: DispatchMode): number {
   return dispatchMode.kind === 'auto' ? 0 : dispatchMode.leaseMs;
 }
 
-/** Leaves out whatever else the caller's object has. */
+/** Copies the fields of a lock that cross nodes, and leaves out whatever else the caller's object has. */
 export function plainLock(lock: GroupLock): GroupLock {
   return sentFields(GROUP_LOCK, lock);
 }

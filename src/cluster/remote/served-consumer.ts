@@ -53,7 +53,7 @@ class Credit {
     this.#window = window;
   }
 
-  /** What the core has not got yet. */
+  /** The credit that has not been granted to the core yet. */
   get kept(): number {
     return this.#kept;
   }
@@ -134,12 +134,15 @@ export class ServedConsumer {
     this.#passCredit();
   }
 
-  /** Its link is broken. It keeps its place, and gets no messages until `resume`. */
+  /** Stops deliveries because the consumer's link is broken. The consumer keeps its place until `resume`. */
   suspend(): void {
     this.#consumer?.grant(this.#messages.recall(), this.#bytes.recall());
   }
 
-  /** Continues in its node's next attachment. It gets no message before those that never reached it are `requeued`. */
+  /**
+   * Moves the consumer to its node's new attachment. It gets no message until `requeued` resolves, when the deliveries that
+   * never reached it are back in the queue.
+   */
   resume(host: ConsumerHost, id: number, request: RemoteConsumeRequest, requeued: Promise<unknown>): void {
     this.#host.consumers.delete(this.#id);
     this.#host = host;

@@ -43,7 +43,7 @@ const CALL_OF_KIND = new Map(Object.values<RemoteCall>(CALLS).map((call) => [cal
 /** What the core keeps with each lease that went to another node. */
 interface Holder extends LeaseHolder {
   readonly attachment?: ServedPartition;
-  /** The number of its batch, unless the node has claimed it. */
+  /** The number of the batch in which the delivery was sent. Absent for a lease that the node has claimed. */
   readonly batch?: number;
 }
 
@@ -84,15 +84,18 @@ export class ServedPartition implements SessionListener, ConsumerHost {
    * `away`: its link is broken, and its node may attach again.
    */
   #state: 'serving' | 'away' | 'ended' | 'left' = 'serving';
-  /** The caller, from its first claim. */
+  /** The id of the calling node, which is known from its first claim. */
   #node: string | undefined;
-  /** Its first claim has named leases after the take-over, so their tokens may belong to other nodes by now. */
+  /**
+   * The node's first claim named leases, and came after the take-over had ended. Their tokens may belong to other nodes by
+   * now.
+   */
   #mayHaveLostLeases = false;
   #awayTimer: Timer | undefined;
   #hasSentEnd = false;
-  /** Its node has attached again. */
+  /** The node has opened a newer attachment, which replaces this attachment. */
   #isReplaced = false;
-  /** Resolves when the messages that it has released are back in their queues. Never rejects. */
+  /** Resolves when the messages that this attachment has released are back in their queues. Never rejects. */
   #requeued: Promise<unknown> = Promise.resolve();
 
   constructor(parts: Parts) {
@@ -135,7 +138,11 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     this.#awaitReturn(this.#parts.waitMs);
   }
 
-  /** The node's first claim takes over what it held in its earlier attachments. The rest of that never reached it, and is requeued. */
+  /**
+   * Handles a claim. The first claim of an attachment takes over the claimed leases and locks from the node's earlier
+   * attachments. The other deliveries of those attachments never reached the node, and are requeued. A later claim only
+   * confirms settlements.
+   */
   async reclaim(claim: Claim): Promise<ClaimAnswer | undefined> {
     const ownSettled = (): SettleRequest[] => claim.settled.map((request) => this.#withoutForeign(request));
     if (this.#node !== undefined) return this.partition.confirm(ownSettled()).then(() => undefined);
@@ -189,7 +196,10 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     return answer;
   }
 
-  /** If the requeue fails, the next leader requeues what nobody reclaims. */
+  /**
+   * Makes the node's next receives wait for this requeue. A failure is ignored, because the next leader requeues whatever
+   * nobody reclaims.
+   */
   #noteRequeue(settled: Promise<unknown>): void {
     this.#requeued = Promise.allSettled([this.#requeued, settled]).then(() => undefined);
     this.#parts.lostReceives.add(this.#node ?? '', this.#requeued);
@@ -243,7 +253,10 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     return { ...request, tokens: request.tokens.map((token) => this.#ownToken(token)) };
   }
 
-  /** Keeps a node that was given up from ending the lease of a message's next holder. No delivery has attempt 0, so it is refused. */
+  /**
+   * Invalidates a token whose lease now belongs to another node, so that a node which returns too late cannot end that
+   * lease. The attempt is set to 0, which no delivery has.
+   */
   #ownToken(token: LeaseToken): LeaseToken {
     const isForeign = this.#mayHaveLostLeases && this.partition.leases.isForeign(this.#node ?? '', token);
     return isForeign ? { ...token, attempt: 0 } : token;
@@ -284,7 +297,11 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     }
   }
 
-  /** A draining leader would refuse the call, and its caller could not tell that it had no effect. So it waits for the next leader. */
+  /**
+   * Runs a call that stores messages. While this leader is draining, the call waits for the leadership to end, and then
+   * fails with `NotHere`, so that it is repeated at the next leader. After a plain refusal, the caller could not tell that
+   * the call had no effect.
+   */
   #store<T>(call: () => Promise<T>): Promise<T> {
     const { isDraining, ended } = this.partition;
     return isDraining === true ? ended.then(() => Promise.reject(new NotHere())) : call();
@@ -343,7 +360,10 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     return wait.signal;
   }
 
-  /** A link is ordered and loses nothing. So if it is whole and its node answers, the node has got what was sent on it. */
+  /**
+   * Decides whether an expired lease had reached its node. A link is ordered and loses nothing, so the node has received
+   * every delivery if the link is unbroken and the node still answers.
+   */
   readonly #causeOfExpiry: LeaseHolder['causeOfExpiry'] = () => {
     if (this.#state !== 'serving') return 'interrupted';
     // The node's id is not known before its first claim.
@@ -436,7 +456,10 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     this.#release();
   }
 
-  /** A lease with a deadline stays, because its client may settle it through another node, unless its batch has not been `received`. */
+  /**
+   * Releases this attachment's locks, and requeues its leases without a deadline and the batches after number `received`,
+   * which never arrived. Other leases stay, because their clients may settle them through another node.
+   */
   #release(received = Infinity): void {
     const tokens = this.partition.leases.find(
       ({ attachment, batch = 0 }: Holder, isEndless) =>

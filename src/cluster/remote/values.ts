@@ -93,7 +93,7 @@ export function readValue(r: ByteReader): unknown {
   }
 }
 
-/** Ends the message of a `TooLarge`. */
+/** Appended to the message of a `TooLarge` error, so that the reader can tell it from other `limit` errors. */
 const TOO_LARGE_END = ' ';
 
 /** Writes an error at the end of a frame. */

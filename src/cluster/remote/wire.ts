@@ -195,7 +195,10 @@ export class Wire {
     this.#emptied = undefined;
   }
 
-  /** Wakes waiters in order. One that fills the buffer again goes to the back of the queue. */
+  /**
+   * Wakes the waiters in order, until the buffer is congested again. A waiter that registers again goes to the back of the
+   * line.
+   */
   #wakeWaiters(): void {
     while (this.#congestionWaiters.length > 0 && this.#waitingBytes < this.#limits.congestedBytes)
       this.#congestionWaiters.shift()?.();

@@ -25,7 +25,8 @@ export function* mergedRecords(registries: readonly RegistryStore[]): Generator<
   for (const { key: name, value } of registries.flatMap((one) => one.list<Move>(MOVE_KIND)))
     for (const kind of value.kinds) keyed.set(kind.kind, { ...kind, name });
 
-  // During a move, a record may be in two places. The catalog's counts until its partition has the whole share.
+  // During a move, a record may be in two places. The catalog's copy counts until the record's partition has copied its
+  // whole share.
   const holderOf = (name: string, routingKey: string): number => {
     const partition = partitionOfKey(catalog, routingKey);
     const copied = moveIn(registries[partition] as RegistryStore, name);

@@ -163,7 +163,10 @@ export class PolicyGate implements Gatekeeper {
   readonly broker: Broker;
   readonly #rules = new Map<string, RegistryRule>();
   readonly #clients = new Map<string, GatedClient>();
-  /** A connection asks with the same origin for each message, and this spares it the key of `#clients`. */
+  /**
+   * The last client of each origin. A connection asks with the same origin for each message, and this cache saves building
+   * the key of `#clients` each time.
+   */
   readonly #latestClients = new WeakMap<Origin, GatedClient>();
   /** The long-running operations that are checked again when the policy changes. */
   readonly #tracked = new Map<Tracked, GatedClient>();

@@ -1,4 +1,7 @@
-/** The members of a group take messages from each other, so the right to read a topic must not open another user's group. */
+/**
+ * Stands between a group's name and its user's name. An isolated user has separate groups, because the members of a group
+ * take messages from each other, and the right to read a topic must not allow that.
+ */
 import type { ChannelName } from '../channel-name.js';
 import type { Requirement, ResourceKind } from './resource.js';
 

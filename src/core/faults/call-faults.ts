@@ -15,7 +15,10 @@ export interface FaultCall {
   readonly operation: FaultOperation;
   /** A fault applies to the whole call if it covers any of these. */
   readonly subjects: readonly FaultSubject[];
-  /** The protocol has no "try again" answer to it, so `error` and `lose-response` apply only if they name the operation. */
+  /**
+   * The protocol has no "try again" answer to this call, so `error` and `lose-response` faults apply only if they name the
+   * operation.
+   */
   readonly isUnanswered?: boolean | undefined;
   /** One entry of a batch. It gets the `partial` faults, and no others. */
   readonly isEntry?: boolean;
@@ -128,13 +131,14 @@ export class CallFaults {
     const deliveries = await (request.waitMs > 0
       ? this.#longPoll(request, poll, ({ length }) => length === 0)
       : broker.receive(request));
-    // Messages that are removed on delivery would be lost with the response.
+    // Do not lose a response whose messages were removed on delivery, because the messages would be lost with it.
     if (deliveries.length === 0 || dispatchMode.kind === 'auto') return deliveries;
     const lost = this.choose(call, ['lose-response']);
     if (lost === undefined) return deliveries;
     lost.deliveries = deliveries;
     this.report(lost, deliveries.map(this.#parts.subjectOf));
-    // A lease without a deadline ends with its connection or its lock, but the connector never learns of these.
+    // Requeue the deliveries that have no deadline of their own. Such a lease ends with its connection or its lock, but the
+    // connector never learns of these deliveries.
     if (dispatchMode.leaseMs === 0 || request.lock !== undefined)
       await broker.settle({
         tokens: deliveries,
@@ -226,7 +230,10 @@ export class CallFaults {
     return () => this.#parts.consumers.remove(listener);
   }
 
-  /** A slow receive waits before it takes messages, so that a client which gives up loses none. */
+  /**
+   * Notes the poll, and applies the faults that act before a receive. A slow receive waits before it takes messages, so that
+   * a client which gives up loses no message.
+   */
   #beginReceive(call: FaultCall): Promise<void> | undefined {
     for (const { resource } of call.subjects) this.#parts.consumers.notePoll(resource);
     const refusal = this.choose(call, BEFORE_THE_WORK);

@@ -53,7 +53,10 @@ export class Consumers {
     if (this.#closings > 0 || this.#outage.mode !== undefined) this.#noteCutOff(listener.subject.resource);
   }
 
-  /** A fault is about to close a connection. That ends all its consumers within two turns, whichever channel they read. */
+  /**
+   * Call this when a fault is about to close a connection. The closing ends all the connection's consumers within two turns,
+   * whichever channels they read.
+   */
   noteClosing(): void {
     this.#closings++;
     void nextTurn()
@@ -104,7 +107,10 @@ export class Consumers {
     );
   }
 
-  /** Whether a reset or `find` has seen a consumer of the channel, which has asked for messages in every test since. One that polls is invisible while it works. */
+  /**
+   * Whether a reset or `find` has seen a consumer of the channel, and the channel has been asked for messages in every test
+   * since. This is remembered because a polling consumer is invisible while it handles a message.
+   */
   isRegular(channel: ChannelName): boolean {
     return this.#regulars.has(channel);
   }
@@ -117,7 +123,10 @@ export class Consumers {
     for (const [channel, at] of this.#polledAt) if (at <= since) this.#polledAt.delete(channel);
   }
 
-  /** Clients that poll without waiting cannot be told apart, so they count as one for each channel. */
+  /**
+   * The consumers that match the query. Clients that poll without waiting cannot be told apart, so they count as one
+   * consumer for each channel.
+   */
   find(query: ConsumerQuery): SeenConsumer[] {
     const waiting = [...this.listeners].flatMap(({ subject }) =>
       subject.resourceKind === 'events' ? [] : [subject.resource],

@@ -45,7 +45,8 @@ export class Duplicates {
       const reason = reasons.get(slot);
       const one = { ...content, bodies: bodies.slice(i, i + 1) };
       if (reason === undefined) return grant([slot], one);
-      // Automatic acknowledgement would remove the message.
+      // Lease the extra delivery even if the consumer acknowledges automatically, because the acknowledgement would remove
+      // the message.
       const isAutomatic = request.dispatchMode.kind === 'auto';
       const granted = grant(
         [slot],
@@ -94,7 +95,8 @@ export class Duplicates {
     const { name, deleted } = groupedQueue.base;
     const place = placeOf(core, groupedQueue.base);
     if (deleted || scope.guaranteesOf(name).exactlyOnce || place === undefined) return reasons;
-    // The broker would pass the message on only once, so the fault acts on the forwarded copy.
+    // Do not duplicate in a forwarding queue. The broker would pass the message on only once, so the fault acts on the
+    // forwarded copy.
     if (place.view.transitOf?.(place.resource) === 'forwarding') return reasons;
     const repeated = new Set<Queue>();
     for (const slot of slots) {

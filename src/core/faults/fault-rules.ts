@@ -14,7 +14,7 @@ export class FaultRule {
   readonly id: string;
   readonly input: FaultInput;
   readonly matches: (name: string) => boolean;
-  /** Each lets a call go on that this fault has slowed. */
+  /** For each call that this fault is slowing, the function that lets the call go on. */
   readonly #holds = new Set<() => void>();
   #offers = 0;
   #applied = 0;

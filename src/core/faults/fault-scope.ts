@@ -85,7 +85,10 @@ export class FaultScope {
       );
   }
 
-  /** A name that does not exist yet will be the connector's, while a native channel keeps its name. */
+  /**
+   * The kinds of faults that a connector applies itself to the log of this name, if any. A name with the connector's prefix
+   * counts as the connector's, unless a native channel already has that name.
+   */
   #logFaultKindsOf(name: string): readonly FaultKind[] | undefined {
     const channel = name as ChannelName;
     const exists = this.#channels.logs?.has(channel) === true || this.#channels.find(channel) !== undefined;

@@ -109,8 +109,8 @@ export class Faults {
   }
 
   /**
-   * For the kinds that a connector applies itself: lets the faults decide, or only that with `id`. If one applies, it returns the reason
-   * for the trace, and the caller has to carry the fault out and report it.
+   * Asks the faults of a kind that a connector applies itself whether they apply now. With `id`, only that fault is asked.
+   * If a fault applies, this returns the reason for the trace, and the caller must carry the fault out and report it.
    */
   offer(offer: {
     kind: FaultKind;
@@ -187,7 +187,7 @@ export class Faults {
   }
 
   #hooks(): FaultHooks {
-    // Connectors tell where a copy comes from only while events are observed.
+    // Attach an empty observer, because connectors tell where a copy comes from only while events are observed.
     this.#core.events.attach(() => undefined);
     return {
       sent: (messages, outcomes) => this.#sent(messages, outcomes),

@@ -21,7 +21,7 @@ export class DeliveryTime {
     this.#bytes = 0;
   }
 
-  /** If it returns false, the subscriber is resumed in a later turn. */
+  /** Whether there is time for this delivery in the current turn. If not, the subscriber is resumed in a later turn. */
   hasTimeFor(bodyBytes: number, subscriber: Resumable): boolean {
     const isSmall = this.#bytes < UNSLICED_BYTES;
     this.#bytes += bodyBytes + DELIVERY_BYTES;

@@ -192,8 +192,8 @@ export class PeerLink implements RouterLink {
   }
 
   /**
-   * Backs off exponentially, because a member may never serve live traffic. One that starts to requests the list
-   * itself.
+   * Sends the full list again after a delay. The delay doubles each time, because a member may never serve live traffic. A
+   * member that starts to serve it requests the list itself.
    */
   #resyncLater(peer: Peer): void {
     if (this.#members.get(peer.name) !== peer || peer.resync !== undefined) return;

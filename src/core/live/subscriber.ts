@@ -54,7 +54,7 @@ export class Subscriber<T extends LiveMessage> {
       }
       this.#lastReadAt = realTime(this.#host.clock).now();
     }
-    // A lack of time must not cost a message.
+    // If the buffer is full, deliver from it even though the turn's time is spent. A lack of time must not cause a drop.
     while (this.#sink.open && this.backlog > 0 && this.#isFull(message)) this.#deliverNext();
     if (this.#isFull(message)) {
       if (this.#sink.open) {

@@ -106,7 +106,10 @@ export class Appends {
     return operation.outcome();
   }
 
-  /** For a broker without outboxes. Message events and the rules of a batch log need objects. */
+  /**
+   * Appends packed events, in a broker without outboxes. They are unpacked first if message events are observed or the log
+   * is a batch log, because both need message objects.
+   */
   appendPacked(events: PackedEvents): Promise<unknown> {
     if (isReporting(this.#core) || this.#host.find(events.channel)?.batches !== undefined)
       return this.append(events.unpack(), {});
@@ -340,7 +343,7 @@ export class AppendOperation implements PendingOperation {
   reject: ((error: BrokerError) => void) | undefined;
   /** Set when some of its events are for other partitions. */
   parted: PartedEvents | undefined;
-  /** Packed events get no results. */
+  /** The number of events if they came packed. Those have no entries in `results`. */
   packedCount = 0;
   readonly admitted: AdmittedBatch;
   readonly #appends: Appends;

@@ -163,7 +163,10 @@ export class EventIndex {
     this.cleared++;
   }
 
-  /** Frees the cleared events up to `last` by giving the others higher sequences. Only a batch log may, because its readers use offsets. */
+  /**
+   * Removes the gaps that cleared events leave up to `last`, by giving the other events higher sequences. Only a batch log
+   * may do this, because its readers use offsets instead of sequences.
+   */
   closeGaps(last: number): void {
     let to = last;
     for (let from = last; from >= this.#first; from--) {

@@ -65,7 +65,7 @@ export class EventLog extends MeteredChannel {
     return this.batches?.end ?? this.committed + 1;
   }
 
-  /** False also while its first event is being written. */
+  /** Whether the log has no events. An event that is still being written counts. */
   get isEmpty(): boolean {
     return this.pages.length === 0 && this.index.size === 0;
   }
@@ -85,7 +85,10 @@ export class EventLog extends MeteredChannel {
     return this.batches === undefined ? sequence : this.index.endOffset(sequence) - 1;
   }
 
-  /** The sequence in the index for a `keyOf`. If that event is gone, it is another one or outside the index. */
+  /**
+   * The sequence in the index for a result of `keyOf`. If that event is gone, the sequence is another event's or lies
+   * outside the index.
+   */
   sequenceOf(key: number): number {
     return this.batches === undefined ? key : this.index.atOffset(key);
   }

@@ -63,7 +63,7 @@ export function keyAtTime(pages: IndexPages, log: EventLog, time: number): numbe
   const key = log.pages[at - 1]?.end ?? log.firstKey;
   if ((log.pages[at]?.firstStoredAt ?? -Infinity) >= time) return key;
   return pages.withPart(log, key, ({ index, page }) => {
-    // The page has been replaced by one that ends earlier.
+    // Search again if the page has been replaced meanwhile by a page that ends earlier.
     if (page !== undefined && page.lastStoredAt < time) return keyAtTime(pages, log, time);
     const sequence = index.atTime(time);
     return Math.max(log.firstKey, sequence === index.first ? key : index.endOffset(sequence - 1));

@@ -36,7 +36,10 @@ export class FanOut {
   readonly #core: CoreContext;
   readonly #queues: QueueService;
   readonly #record = new ReusedRecord();
-  /** What the current copy asks of its queue. It ignores its event's own delay, TTL and delivery limit. */
+  /**
+   * The request for the current copy, reused for each. A copy has only its event's priority, not its delay, TTL or delivery
+   * limit.
+   */
   readonly #request: { priority: number | undefined } = { priority: undefined };
   /** The current run's messages, decoded on demand for routes. */
   #views: (MessageView | undefined)[] = [];
@@ -90,7 +93,10 @@ export class FanOut {
     this.#views = [];
   }
 
-  /** A topic goes on without a subscriber's full queue. A transfer throws instead. */
+  /**
+   * Whether the subscriber's queue has room for a copy. If not, the refusal is noted and the append goes on without that
+   * copy. For a transfer, it throws instead.
+   */
   #admits(queue: Queue, event: OutgoingMessage, { copies, admitted }: Append): boolean {
     if (admitted.hasRoom(queue, event, undefined)) return true;
     (copies.refused ??= []).push({ queue: queue.groupedQueue.base, event });
@@ -238,7 +244,7 @@ export class FanOut {
   }
 }
 
-/** Whether a `copies` record can stand for it, which has only a sequence and a time. */
+/** Whether the enqueue record fits into a `copies` record, which stores only a sequence and a time. */
 function isPlain({ expiresAt, delayedTo, priority, maxReceiveCount }: EnqueueRecord): boolean {
   return expiresAt === 0 && delayedTo === 0 && priority === 0 && maxReceiveCount === 0;
 }

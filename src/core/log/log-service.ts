@@ -150,7 +150,7 @@ export class LogService {
     log.deleted = true;
     this.pages.dropAll(log);
     for (let s = log.index.first; s < log.index.end; s++) this.#unlive(log, s);
-    // Leaves nothing for a pending append to undo if its write fails.
+    // Empty the index, so that a pending append has nothing to undo if its write fails.
     log.index.truncate(log.index.first);
     log.bytes = 0;
     log.setMeter(undefined);
@@ -216,7 +216,8 @@ export class LogService {
       this.dropBefore(log, Math.min(key, log.endKey));
       return;
     }
-    // What may go can change while the page is read, so only whole pages go now. The next call finds the page in the cache.
+    // Drop only whole pages now, because what may be dropped can change while the page is read. The next call finds the page
+    // in the cache.
     key.catch(() => undefined);
     this.dropBefore(log, log.pages.findLast(({ lastStoredAt }) => lastStoredAt < before)?.end ?? 0);
   }

@@ -40,7 +40,7 @@ class ExpiryWalk {
     for (let s = committed + 1; s < index.end; s++) this.#bytes -= index.length(s);
   }
 
-  /** Passes a page if its summary shows that its last event goes. */
+  /** Moves past a whole page if its summary shows that even its last event is dropped. Returns whether it did. */
   passPage({ end, lastStoredAt, count, bytes }: StoredPage): boolean {
     if (!this.#goes(lastStoredAt, this.#eventsAfter(end, count), this.#bytes - bytes, 0)) return false;
     this.#pass(end, count, bytes);
@@ -51,7 +51,7 @@ class ExpiryWalk {
     return this.#goes(firstStoredAt, this.#eventsAfter(start + 1, 1), this.#bytes, 0);
   }
 
-  /** Returns whether all events up to the sequence `last` go. */
+  /** Moves past the events that are dropped, up to the sequence `last`. Returns whether all of them are. */
   passEvents(index: EventIndex, last: number): boolean {
     for (let s = index.atOffset(this.key); s <= last; s++) {
       const length = index.length(s);
@@ -73,7 +73,7 @@ class ExpiryWalk {
     this.#bytes -= bytes;
   }
 
-  /** In a batch log the size limit is a floor for what remains. */
+  /** Whether a limit drops this event. A batch log drops it for size only if the remaining events still reach the size limit. */
   #goes(storedAt: number, eventsAfter: number, bytesAfter: number, length: number): boolean {
     const { retentionCount, retentionBytes, retentionMs } = this.#log.settings;
     if (retentionMs > 0 && storedAt < this.#now - retentionMs + 1) return true;

@@ -250,7 +250,7 @@ export class RewindWork {
     if (event === 0 || log === undefined || event < log.firstKey) return undefined;
     const entry = this.#events.atOffset(event);
     const storedAt = this.#events.storedAt(entry);
-    // It was settled after the plan was made, so ask again.
+    // The message was settled after the plan was made, so ask again whether its event is wanted.
     if (slot >= 0 && !request.wants(event, storedAt, false)) return undefined;
     const length = this.#events.length(entry);
     // Set aside as damaged.
@@ -260,7 +260,7 @@ export class RewindWork {
     return {
       held: 0,
       queue,
-      // It is the copy that the fan-out made of the event, or would have made.
+      // Use the terms that the fan-out gave, or would have given, to its copy of the event.
       terms: arrivalTerms(queue, { priority }, storedAt, undefined),
       enqueuedAt: storedAt,
       reRoutedFrom: '',

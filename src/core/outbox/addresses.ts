@@ -107,7 +107,10 @@ export class Addresses implements OutboxPort {
     return { ...this.#address(to, partition), incarnation: isSent ? incarnation : undefined };
   }
 
-  /** Ignores uncommitted messages, which the backlog limit bounds. Any batch fits while there is room. */
+  /**
+   * Throws `unavailable` if the outbox is full. Uncommitted messages do not count, because the backlog limit bounds them.
+   * While there is any room, a batch of any size fits.
+   */
   #refuseWhenFull(outbox: Queue, form: Form): void {
     if (form.outbox === 'applies' && outbox.ready >= this.#core.limits.outboxMessagesMax)
       throw new BrokerError(
@@ -119,7 +122,7 @@ export class Addresses implements OutboxPort {
   sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[], form: Form): void {
     let name: ChannelName | undefined;
     let place: ReturnType<Addresses['forSend']>;
-    // Taken at once, because a consumer that this send wakes may send in turn.
+    // Take the list now, because a consumer that this send wakes may start another send.
     const { refusable } = this;
     this.refusable = undefined;
     messages.forEach((message, i) => {
@@ -127,7 +130,7 @@ export class Addresses implements OutboxPort {
       name = message.channel;
       if (place instanceof BrokerError) outcomes[i] = { ok: false, error: place };
       else if (place !== undefined) {
-        // The room that the sender saw does not reflect the messages that are still on their way.
+        // Refuse a lossless transfer while earlier messages are overdue. The room that its sender saw does not include them.
         if (
           form.room === 'lossless' &&
           dropsHead(place.settings) &&
@@ -257,7 +260,10 @@ export class Addresses implements OutboxPort {
   }
 }
 
-/** A form that a full outbox can refuse has a sender, who has used a current catalog. */
+/**
+ * Whether the messages come from a sender, who has used a current catalog. That is so for every form that a full outbox can
+ * refuse.
+ */
 function isSent({ outbox }: Form): boolean {
   return outbox === 'applies';
 }

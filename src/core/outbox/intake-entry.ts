@@ -127,7 +127,7 @@ export class IntakeEntry {
         : deadLetters.copiesOfRefused(queue, view, provenance);
     if (!this.#admitted.checksRoomIn(queue.groupedQueue)) return undefined;
     if (takesSent(admission.admitStored(FORMS.intake), queue, view)) return undefined;
-    // The send is confirmed, so a queue that cannot dead-letter the message exceeds its limit.
+    // If the queue cannot dead-letter the message, store it beyond the limit, because its send is already confirmed.
     const copies = deadLetters.copiesOfRefused(queue, view, provenance, true);
     return copies?.length === 0 ? undefined : copies;
   }

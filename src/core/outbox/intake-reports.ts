@@ -14,7 +14,8 @@ export function reportReceived(
 ): Enqueue | undefined {
   const place = toLog === true ? core.events.placeNamed(to, 'log') : placeNamed(core, to);
   if (place === undefined) return undefined;
-  // The node that moved a message may not have been observed.
+  // Derive the provenance from the source queue if it is missing, because the node that moved the message may have had no
+  // observer.
   const from =
     provenance ?? (reRoutedFrom ? { source: resourceNamed(core, reRoutedFrom as ChannelName) } : undefined);
   const enqueue = storedEnqueue(core, message, place, from);

@@ -13,8 +13,9 @@ const OUTBOX_MESSAGE_BYTES = 40;
 export type Envelope = Omit<Address, 'outbox'> &
   Handling & {
     /**
-     * Sent but never stored. Without it, the sender has been told that the message is accepted. One that `waits` is refused if the queue is
-     * full or deleted, and one that `has-room` only if it is deleted.
+     * The state of the message's sender. It is sent but never stored. Absent: the sender has been told that the message is
+     * accepted. `waits`: the message is refused if its queue is full or deleted. `has-room`: it is refused only if the queue
+     * is deleted. `refused`: the sender has been refused.
      */
     readonly sender?: 'waits' | 'has-room' | 'refused' | undefined;
   };

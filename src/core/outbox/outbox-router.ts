@@ -39,7 +39,8 @@ export class OutboxRouter {
     parts: { queues: QueueService; logs: LogService },
   ) {
     const { queues, logs } = parts;
-    // A peer would drop an outbox message with a number that it has seen.
+    // After a loss of data, skip the outbox numbers that may have been used, because a peer drops a message whose number it
+    // has seen.
     if (peerPartitions.hasLostData === true) core.queues.directory.passOverForgotten();
     const outboxes = new Outboxes(core, peerPartitions, queues.channels);
     const addresses = new Addresses(core, { peerPartitions, outboxes, logs });
@@ -133,7 +134,7 @@ export class OutboxRouter {
     };
     let outcomes: readonly SendOutcome[] = [];
     const result = (): readonly SendOutcome[] => outcomes.map((outcome) => refusals.get(outcome) ?? outcome);
-    // The target drops a refused message, so the stored outcome must have changed before it is told.
+    // Store the changed result before the target learns of the refusal, because the target then drops the message.
     const onRefused = (): void => {
       if (call === undefined) return;
       this.#core.calls.record(this.#core.pipeline.deferred(0), call, result());
@@ -183,7 +184,8 @@ export class OutboxRouter {
     const since = outboxes.written;
     const answer = this.#queues.settle(request);
     if (request.durable !== true || kind === 'ack' || kind === 'extend') return answer;
-    // Its outbox messages are written later if a body must be read first or a message is not yet durable.
+    // Wait for the settlement first if its outbox messages may be written later: a body must be read, or a message is not
+    // durable yet.
     if (!this.#queues.pendingDeadLetters.someLeaveLater && this.#core.queues.early.size === 0)
       return this.#after(answer, since);
     return answer.then((result) => this.#after(Promise.resolve(result), since));

@@ -59,7 +59,10 @@ export class Outbox {
     return this.queue.groupedQueue.nextSequence - 1;
   }
 
-  /** Whether it holds messages that their senders may believe to have arrived. */
+  /**
+   * Whether the outbox holds messages from before the start or before a failed delivery. Their senders may believe that they
+   * have arrived.
+   */
   get isOverdue(): boolean {
     return this.queue.ready > 0 && !this.isPast(this.#overdueUpTo);
   }

@@ -17,7 +17,10 @@ export class Senders {
   readonly #waiting = new Map<number, Sender>();
   readonly #refused = new Set<number>();
 
-  /** Returns the function to call when the sender is answered. From then on the message counts as one of its queue's. */
+  /**
+   * Registers a waiting sender. Returns the function to call when the sender is answered, after which the message can no
+   * longer be refused.
+   */
   wait(number: number, sender: Sender): () => void {
     this.#waiting.set(number, sender);
     return () => void this.#waiting.delete(number);

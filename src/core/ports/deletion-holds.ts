@@ -2,7 +2,10 @@ import type { ChannelName } from '../channel-name.js';
 import type { RecordChange } from './registry-view.js';
 
 export interface DeletionHold {
-  /** Put it into the batch that deletes. It ends the hold, or fails the batch with `version-conflict` if the hold has already ended. */
+  /**
+   * The change to put into the batch that deletes. It ends the hold, or fails the batch with `version-conflict` if the hold
+   * has already ended.
+   */
   readonly end: RecordChange;
   isHeld(): boolean;
   /** Ends the hold if nothing else has. Never rejects, because a hold also ends by itself. */

@@ -151,11 +151,17 @@ export interface Journal {
   flush(): Promise<void>;
   /** Durably records that only versions which read this format may open the store. Without it, the checkpoints' format says so. */
   raiseFormat?(format: number): Promise<void>;
-  /** Says that the store uses `INDEX_PAGES`. The journal may then keep its own index in a smaller form, which earlier releases cannot read. */
+  /**
+   * Tells the journal that the store uses `INDEX_PAGES`. The journal may then keep its own index in a smaller form, which
+   * earlier releases cannot read.
+   */
   holdsLongLogs?(): void;
   /** Stores a checkpoint atomically, and may delete older ones. Resolves when it is durable. */
   writeCheckpoint(position: Position, parts: readonly Uint8Array[]): Promise<void>;
-  /** The same, but asks for each part only when it is about to be written. Together they have `bytes`. */
+  /**
+   * Like `writeCheckpoint`, but asks for each part only when that part is about to be written. `bytes` is the size of all
+   * parts together.
+   */
   streamCheckpoint?(position: Position, bytes: number, parts: Iterable<Uint8Array>): Promise<void>;
   /**
    * The non-empty extents, in ascending order. A crash between `discard` and the deletion can leave

@@ -11,7 +11,7 @@ export abstract class LazyContent implements MessageContent {
 
   /** Roughly the number of bytes that `encode` writes. */
   abstract readonly size: number;
-  /** Many messages share it, so it must not refer to this one. */
+  /** Decodes what `encode` has written. Many messages share the decoder, so the decoder must not refer to this message. */
   abstract readonly decoder: ContentDecoder;
   /** Appends the bytes that `decoder` reads. */
   abstract encode(writer: ByteWriter): void;

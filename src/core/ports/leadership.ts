@@ -12,7 +12,7 @@ export interface Leadership {
 /** For a broker that is the only user of its journal. */
 export const UNCONTESTED: Leadership = { held: true };
 
-/** The call may have begun to take effect. */
+/** The node was not the leader, or stopped being the leader during the call. The call may have begun to take effect. */
 export class NotLeader extends BrokerError {}
 
 export function notLeader(): BrokerError {

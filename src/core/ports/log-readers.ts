@@ -27,14 +27,14 @@ export interface LogWait {
   readonly ahead?: number | undefined;
   /** A resource of nearly the same name that has a reader, if this one has none. The client may have no right to it. */
   readonly similar?: ChannelName | undefined;
-  /** It will probably stay until somebody acts. */
+  /** The message will probably keep waiting until somebody acts. */
   readonly isStuck: boolean;
 }
 
 export interface ReaderLag {
   readonly resource: ChannelName;
   readonly messages: number;
-  /** No client reads for it at the moment. */
+  /** No client of this reader is reading at the moment. */
   readonly isStopped?: boolean;
   /** Names the reader, its place and its lag, as a sentence fragment. */
   readonly sentence: string;

@@ -97,7 +97,10 @@ export interface MessageEvent {
   readonly content?: (() => MessageContent) | undefined;
   /** On `published`: the routes that did not take the message. A trace shows them as `filtered` events. */
   readonly missed?: MissedRoutes | undefined;
-  /** What those routes were compared with. It is apart from them, so that publishes with different keys can share `missed`. */
+  /**
+   * The key that the routes in `missed` were compared with. It is a separate field, so that publishes with different keys
+   * can share `missed`.
+   */
   readonly routingKey?: string | undefined;
 }
 
@@ -265,13 +268,19 @@ export type MessageObserver = (event: MessageEvent) => void;
 export class MessageEvents {
   /** Whether any observer is attached. Test it once for each batch, before building events. */
   isObserved = false;
-  /** How often the recorded events have been cleared. What limits the rate of events starts again then. */
+  /**
+   * How often the recorded events have been cleared. Code that limits the rate of events starts again when this number
+   * changes.
+   */
   clearings = 0;
-  /** It comes from the descriptors, so unlike a view it is known while a connector is off or not loaded. */
+  /**
+   * Whether a queue holds a connector's own state. The test comes from the connectors' descriptors, so unlike a view it
+   * works while a connector is off or not loaded.
+   */
   holdsState: StateQueueTest = () => false;
   /** The owner of a private queue. Undefined on a broker without rules. */
   ownerOf: ((name: ChannelName) => string | undefined) | undefined;
-  /** Unlike events, these are always collected. */
+  /** What has gone wrong outside the queues. Unlike events, setbacks are always collected. */
   readonly setbacks = new Setbacks();
   readonly #drops = new Map(Object.keys(DROP_REASONS).map((reason) => [reason as DropReason, 0]));
   #observers: readonly MessageObserver[] = [];
@@ -324,7 +333,10 @@ export class MessageEvents {
     this.countDropsIn(undefined, reason, count);
   }
 
-  /** A user's queue must count them too, because the search for problems finds them in its samples. */
+  /**
+   * Like `countDrops`, and notes the place of drops that are a problem. For a user's queue, the caller must also count the
+   * drops in the queue, because the search for problems reads the queue's samples.
+   */
   countDropsIn(where: EventPlace | undefined, reason: DropReason, count: number): void {
     if (!this.#count(reason, count) || (where !== undefined && isUsersQueue(where))) return;
     const place = where && ({ kind: where.resourceKind ?? 'queue', channel: where.resource } as const);

@@ -24,7 +24,7 @@ export interface KeyedKind {
 
 /** Records that are in the partitions of their routing keys. An import or a migration finds them in the catalog, from where they move. */
 export interface KeyedState {
-  /** It is stored, so it cannot change. */
+  /** The name is stored, so it must never change. */
   readonly name: string;
   readonly kinds: readonly KeyedKind[];
   /** The changes to make in the catalog before the records move. Called on the controller's leader, perhaps repeatedly. */

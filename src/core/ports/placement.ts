@@ -48,7 +48,10 @@ export interface NodeStream {
 
 /** Serves requests from the same connector on other nodes, while this node serves their routing target. `caller` is for `noteForwarded`. */
 export interface TargetHandlers {
-  /** The calling node cannot reclaim what these answers deliver, so those about a queue wait until its deliveries are stored. */
+  /**
+   * Set it if the answers carry deliveries. The calling node cannot reclaim such deliveries, so an answer about a queue
+   * waits until the queue's deliveries are stored.
+   */
   readonly deliversMessages?: true;
   /** `signal` fires when the caller cancels or is gone. A BrokerError reaches it with its kind and text. */
   call?(body: Uint8Array, signal: AbortSignal, caller: LeaseHolder): Promise<Uint8Array>;

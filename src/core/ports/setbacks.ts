@@ -61,9 +61,9 @@ export interface NotedDrop {
   readonly count: number;
   /** Undefined where only a trace can tell. */
   readonly place: Place | undefined;
-  /** The one that reads too slowly. */
+  /** The subscriber that reads too slowly. */
   readonly subscriber?: string | undefined;
-  /** What a trace would say of one of them. */
+  /** What a trace would say about one of the dropped messages. */
   readonly detail?: string | undefined;
 }
 
@@ -108,12 +108,12 @@ export class Recent<T> {
 }
 
 export class Setbacks {
-  /** Setbacks with one key are those of one client, or of one member. */
+  /** Setbacks with the same key belong to the same client, or to the same member. */
   readonly clients = new Recent<ClientFailure>();
   readonly members = new Recent<MemberFailure>();
   /** By the name of a storage quota: a channel for which it has refused a message. */
   readonly fullQuotas = new Recent<ChannelName>();
-  /** Those outside the users' queues, which count their own. */
+  /** The drops outside the users' queues. A user's queue counts its own drops. */
   readonly drops = new RecentDrops();
   /** The running delivery loops. */
   readonly senders = new Set<{ failingTargets(): Iterable<FailingTarget> }>();

@@ -266,7 +266,8 @@ export class QueueService {
   }
 
   consume(request: ConsumeRequest): Consumer {
-    // What the previous consumer has requeued comes first.
+    // Apply the pending settlements first, so that the new consumer gets the previous consumer's requeued messages before
+    // any others.
     this.#unanswered.settleAll();
     return this.dispatcher.consume(this.channels.forConsumer(request.channel, false), request);
   }
@@ -285,7 +286,8 @@ export class QueueService {
         this.admission.deletionToAwait(FORMS.move, [request.settlement]);
       if (deletion) return this.#settleAfter((done) => void deletion.then(done), request);
       const settled = this.#settlements.settle(request);
-      // The consumers that have requeued messages compete for them too.
+      // After a release, dispatch only in a microtask, so that the releasing consumers can grant credit and compete for the
+      // messages too.
       if (request.settlement.kind === 'nack') this.dispatcher.serveSoon();
       else this.dispatcher.serveDirty();
       return settled;
@@ -398,13 +400,17 @@ export class QueueService {
     this.#core.queues.touch(groupedQueue);
   }
 
-  /** Deletes a queue and its groups in memory. The caller has journaled it. Replay asks for no report, and then nothing is left for later turns. */
+  /**
+   * Deletes a queue and its groups in memory. The caller has journaled the deletion. Without `report`, as during replay, all
+   * slots are released at once instead of in later ticks.
+   */
   drop(groupedQueue: GroupedQueue, { report = false } = {}): void {
     this.dispatcher.cancelAll(groupedQueue);
     this.locks.forget(groupedQueue);
     this.#core.queues.groupStates.clear(groupedQueue);
     this.#lapsed.forget(groupedQueue);
-    // The counts of a deleted queue stay in the totals, which never included those of this one.
+    // Clear the counts of a queue that holds the broker's own state. A deleted queue's counts are added to the totals, which
+    // never included such a queue.
     if (this.#core.events.holdsState({ channel: groupedQueue.base.name, settings: groupedQueue.settings }))
       for (const event of COUNTED_EVENTS) groupedQueue[event] = 0;
     const remove = (): void => {

@@ -6,17 +6,20 @@ import type { PendingOperation, Pipeline } from './pipeline.js';
 import { RecordType } from './records.js';
 import { isOutage, type BrokerError } from '../errors.js';
 
-/** The most runs of nodes that a partition remembers. It forgets the one that has been silent for longest. */
+/**
+ * The most call numberings that a partition remembers. Each run of a node has its own. The numbering that has been unused
+ * for longest is forgotten first.
+ */
 const CALL_SESSIONS_MAX = 256;
 
 /** What a partition knows about a call that its node may still repeat. */
 export interface CallOutcome {
-  /** Its encoded result, from the moment at which its entry is written. Only this is stored. */
+  /** The call's encoded result, set when its entry is written. It is the only field that is stored. */
   stored?: Uint8Array | undefined;
   /** This leader's last attempt. */
   answer?: Promise<unknown> | undefined;
   isInDoubt?: boolean;
-  /** Its node will repeat it, and later calls must not overtake it. */
+  /** The call's node will repeat it, and later calls must not overtake it. */
   isDue?: boolean;
   /** Encodes its result. Without it, nothing is stored. */
   encode?: ((w: ByteWriter, result: never) => void) | undefined;
@@ -24,7 +27,7 @@ export interface CallOutcome {
 
 interface CallNumbering {
   floor: number;
-  /** No call with a lower number is due. */
+  /** No call with a lower number is waiting to be repeated. */
   turn: number;
   usedAt: number;
   readonly calls: NumberMap<CallOutcome>;
@@ -33,8 +36,8 @@ interface CallNumbering {
 /** The outcomes of numbered calls. Each is in the journal entry of its call's effects, so a new leader has both or neither. */
 export class CallOutcomes {
   /**
-   * Set while a new leader waits for the nodes' claims. An acknowledgement can answer a send that the journal lacks, so a floor that rose
-   * meanwhile would keep that send's entry from being restored.
+   * Keeps the floors from rising while a new leader waits for the nodes' claims. A consumer's acknowledgement can answer a
+   * send that the journal lacks, and a floor that rose past that send would keep its entry from being restored.
    */
   holdsFloors = false;
   readonly #pipeline: Pipeline;
@@ -50,7 +53,10 @@ export class CallOutcomes {
     return this.#sessions.size === 0;
   }
 
-  /** Forgets the calls below this one's floor. Returns undefined if the node has given up on this call. */
+  /**
+   * Returns the call's outcome, which is created if it is new, and forgets the calls below the call's floor. Returns
+   * undefined if the node has given up on this call.
+   */
   of({ session: name, number, floor }: CallNumber): CallOutcome | undefined {
     const session = this.#sessions.get(name) ?? this.#begin(name);
     const { calls } = session;
@@ -73,8 +79,9 @@ export class CallOutcomes {
   }
 
   /**
-   * Notes that a call which stores messages has failed. If it is in doubt, its node repeats it after any outage, so it keeps its turn.
-   * Call it in the tick of a refusal, because a smaller call in the same tick may be admitted.
+   * Notes that a call which stores messages has failed. If the call is in doubt, its node repeats it after any outage, so
+   * later calls must wait for it. Call this in the same tick as the refusal, because a smaller call in that tick could
+   * otherwise be admitted ahead of it.
    */
   failed(call: CallNumber | undefined, caught: unknown): void {
     if (call === undefined || !isOutage(caught)) return;
@@ -126,14 +133,15 @@ export class CallOutcomes {
     if (outcome !== undefined) outcome.stored = stored;
   }
 
-  /** The last part of a checkpoint's description. */
+  /** Writes the stored outcomes, as the last part of a checkpoint's description. */
   save(w: ByteWriter): void {
     if (this.isEmpty) return;
     const all = this.#byAge().flatMap(([session, { floor, calls }]) => {
       const outcomes = [...calls].flatMap(([number, { stored }]) =>
         stored ? { session, number, floor, stored } : [],
       );
-      // A call below the floor keeps the floor itself, without which a finished call would look like one that was never stored.
+      // Without any stored outcome, write a dummy call 0 to keep the floor. Otherwise a finished call would look like a call
+      // that was never stored.
       return outcomes.length > 0 ? outcomes : { session, number: 0, floor, stored: new Uint8Array(0) };
     });
     w.varint(all.length);

@@ -23,7 +23,7 @@ export class GuardedJournal implements Journal {
   readonly givesCheckpointAway: boolean;
   readonly detectsDamage: boolean;
   readonly syncsEveryCommit: boolean;
-  // The core acts differently if a journal lacks one of these.
+  // Define each of these only if the inner journal has it, because the core acts differently when one is missing.
   readonly arena?: NonNullable<Journal['arena']>;
   readonly scan?: NonNullable<Journal['scan']>;
   readonly raiseFormat?: NonNullable<Journal['raiseFormat']>;
@@ -76,7 +76,8 @@ export class GuardedJournal implements Journal {
   #stop(cause: InvariantViolation): void {
     if (this.#refusal !== undefined) return;
     this.#refusal = new BrokerError('unavailable', `Cannot write: ${STOPPED}`, { cause });
-    // Beyond anything that the journal may still report as committed, including the entry that it writes when it closes.
+    // Give refused entries positions beyond anything that the journal may still report as committed, including the entry
+    // that it writes when it closes.
     this.#refusedEnd = this.#inner.position + 2 * this.extentBytes;
     this.#refusedFrom = this.#refusedEnd;
     this.#log.error(

@@ -5,7 +5,10 @@ import type { Position } from '../ports/journal.js';
 export interface Lasting {
   readonly entry: Uint8Array;
   readonly synced: boolean;
-  /** Its sender waits for a consumer, and appends a synced entry when it begins to wait for the commit. */
+  /**
+   * The entry is a patient send's, so nobody waits for its commit yet. The sender waits for a consumer's ack, and appends a
+   * synced entry if it stops waiting for that.
+   */
   readonly isPatient?: boolean;
   readonly slots?: readonly number[];
   /** Called with the payload's position each time the entry is written. */

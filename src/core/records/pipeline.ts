@@ -394,7 +394,10 @@ export class Pipeline implements JournalListener {
     }
   }
 
-  /** See `JournalListener`. Only patient sends make it worthwhile, because they would otherwise cost one commit each. */
+  /**
+   * Whether the journal may postpone its commit: no caller waits for it, and a consumer's ack may still confirm a patient
+   * send, which then needs no commit of its own (ADR-0016). See `JournalListener`.
+   */
   mayDelay(): boolean {
     const waiting = this.waiting();
     const idle = waiting.filter(

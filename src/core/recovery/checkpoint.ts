@@ -79,7 +79,8 @@ export function writeCheckpoint(
   // The table never shrinks in memory, but a drained backlog must not leave large checkpoints behind.
   let end = table.end;
   while (end > 0 && table.state(end - 1) === State.free) end--;
-  // A message that was dispatched early can be removed before its entry is durable.
+  // Include the slots of pending messages, even if they are free by now. A message that was dispatched early can be removed
+  // before its entry is durable.
   for (const slot of arriving) end = Math.max(end, slot + 1);
   w.varint(end);
   writeShared(w, core);
@@ -95,7 +96,8 @@ export function writeCheckpoint(
   const head = new ByteWriter(HEAD_BYTES);
   head.u32(MAGIC);
   const pending = [...core.pendingFormats].map(({ format }) => format);
-  // Only the controller partition has the registry.
+  // Derive these formats from the state itself, because only the controller partition has the registry that lists the
+  // features.
   if (hasPages) pending.push(formatFor([INDEX_PAGES]));
   if (hasCalls) pending.push(formatFor([NUMBERED_CALLS]));
   if ([...logs.byId.values()].some(({ batches }) => batches?.windows !== undefined))
@@ -242,7 +244,10 @@ export function readCheckpoint(state: PartitionState, data: Uint8Array, owned = 
   dissolveKeyedGroups(core);
 }
 
-/** The journal does not say when such a group ends, so a later record may give its id to another one. */
+/**
+ * Returns the messages of the groups that a `groupKey` has formed to their base queues. The journal does not say when such a
+ * group ends, so a later record may give its id to another group.
+ */
 function dissolveKeyedGroups({ queues }: CoreContext): void {
   const groups = queues.byId.values().filter(({ key }) => key !== undefined);
   for (const base of new Set(groups.map(({ groupedQueue }) => groupedQueue.base)))

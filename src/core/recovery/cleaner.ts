@@ -52,7 +52,7 @@ export class Cleaner {
         return survivor && ((place) => this.#place(survivor, place, 1));
       },
     });
-    // The other messages may share their bodies with the remaining pages.
+    // Stop until the index pages are done, because the other messages may share their bodies with the remaining pages.
     if (!arePagesDone) return;
     for (const entry of inEntries(survivors)) {
       if (!this.isEnabled) return;
@@ -123,7 +123,10 @@ export class Cleaner {
     }
   }
 
-  /** A message that is in flight stays where it is: its consumer has the body already. */
+  /**
+   * Sets aside the messages and events that refer to a damaged body. A message in flight stays, because its consumer has the
+   * body already.
+   */
   #setAside({ slots, events, position }: Survivor, damage: DamagedBytes): void {
     const { core } = this.#state;
     for (const slot of slots) setAsideWaiting(core, slot, position, damage);

@@ -8,8 +8,8 @@ import type { PartitionState } from './checkpoint.js';
 import { definitionsOf, type Definitions } from './definitions.js';
 
 /**
- * The definitions of a follower, with the entries that its journal holds back. On a quiet cluster, those have the latest changes for as
- * long as nothing else is written. The state itself stays as it is.
+ * Returns a follower's definitions, including the changes in the entries that its journal holds back. On a quiet cluster,
+ * the latest changes stay in those entries until something else is written. The state itself is not changed.
  */
 export function followedDefinitions(state: PartitionState, journal: Journal): Definitions {
   const replayed = definitionsOf(state);
@@ -40,7 +40,7 @@ export function followedDefinitions(state: PartitionState, journal: Journal): De
     registryRemove: (kind, key) => void records.delete(`${kind} ${key}`),
     aliasSet: (alias, channel) => void aliases.set(alias, channel as ChannelName),
     aliasRemove: (alias) => void aliases.delete(alias),
-    // Its visitor has to read past the record.
+    // Read this record although it is not needed, because its visitor must advance the reader.
     callOutcome: (reader) => void readOutcome(reader),
   };
   // All other records are about messages.

@@ -20,7 +20,7 @@ const INHERITED_SHARE_MAX = 0.75;
 /** A store is at rest if, in this many ticks of its journal, it wrote less than this share of the bytes between two checkpoints. */
 const REST_TICKS = 20;
 const REST_WRITTEN_SHARE_MAX = 1 / 128;
-/** At rest, this share of those bytes is worth a checkpoint. */
+/** A store at rest writes a checkpoint once it has written this share of the usual bytes between two checkpoints. */
 const REST_REPLAY_SHARE_MIN = 1 / 16;
 
 /** Initial buffer size for the acknowledgements that are repeated after a checkpoint. */
@@ -97,7 +97,8 @@ export class Housekeeping {
   }
 
   #paged(events: number): void {
-    // The last checkpoint holds these events, and would slow down a restart and delay the next checkpoint.
+    // Write a checkpoint at once if many events were paged. The last checkpoint still holds those events, so its size would
+    // slow down a restart and delay the next checkpoint.
     const isConverted = events * EVENT_TABLE.rowBytes > this.#state.core.limits.checkpointEveryBytes / 2;
     if (isConverted && this.#mayBegin) void this.run();
     else this.#checkpointIfDue();
@@ -132,7 +133,10 @@ export class Housekeeping {
     this.#pager.poll();
   }
 
-  /** A checkpoint at rest delays no client, and shortens the replay after a crash. */
+  /**
+   * Writes a checkpoint early if the store is at rest. Such a checkpoint delays no client, and shortens the replay after a
+   * crash.
+   */
   #checkpointAtRest(): void {
     const { position } = this.#state.core.journal;
     const isAtRest = position - this.#positionAtRestCheck < this.#spacingBytes * REST_WRITTEN_SHARE_MAX;
@@ -155,7 +159,10 @@ export class Housekeeping {
     );
   }
 
-  /** Registry changes apply only once durable, so a checkpoint cannot represent a pending one. The same goes for the rewrite of a batch log, and for half a seek. */
+  /**
+   * False while a registry change, a seek or the rewrite of a batch log is under way. A checkpoint cannot represent half of
+   * a seek, nor a change or rewrite that takes effect only once it is durable.
+   */
   get canCheckpoint(): boolean {
     const { rewinds, batches } = this.#state.logs;
     return this.#changes.pending === 0 && rewinds.active === 0 && batches.pendingRewrites === 0;

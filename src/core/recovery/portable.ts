@@ -41,7 +41,10 @@ export async function* exportState(parts: StoppedParts): AsyncGenerator<Portable
   return yield* exportStates([state], () => state);
 }
 
-/** The state is exported before the bodies, so damage has to be found in a pass of its own. Each message that is left out is logged. */
+/**
+ * Leaves the damaged messages out of an export, and logs each of them. This needs a separate pass over the bodies, because
+ * the state is exported before the bodies.
+ */
 async function leaveOutDamaged(state: PartitionState): Promise<void> {
   const { core, logs } = state;
   const { table } = core.queues;
@@ -203,7 +206,7 @@ function bodiesOf(state: PartitionState, stats: PortableStats): Bodies {
 async function checkpointOf(state: PartitionState): Promise<Uint8Array[]> {
   const draft = new CheckpointDraft(state);
   await draft.tables.prepare(state.logs);
-  // No node repeats a call to a copy of the store.
+  // Drop the stored outcomes of calls, because no node repeats a call to a copy of the store.
   state.core.calls.clear();
   return writeCheckpoint(state, [], draft).collect();
 }

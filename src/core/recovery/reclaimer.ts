@@ -106,7 +106,7 @@ export class Reclaimer {
     this.#restAgainAt = Math.max(this.#restAgainAt, now + pause);
   }
 
-  /** Frees first what needs no new checkpoint, which makes room for one. */
+  /** Frees extents. It begins with the extents that need no new checkpoint, so that there is room to write a checkpoint. */
   async #free(copyBytes: number): Promise<void> {
     const { pipeline } = this.#core;
     await this.#discard();

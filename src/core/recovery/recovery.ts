@@ -210,7 +210,10 @@ export class Recovery implements RecordVisitor {
     });
   }
 
-  /** A remove record has no reason. It is an acknowledgement if the end of the message's lease would not have removed it. */
+  /**
+   * Whether a replayed removal was an acknowledgement. The record has no reason, so the answer is yes if the message was
+   * leased, and the end of the lease would not have removed the message.
+   */
   #isAcknowledged(queue: Queue, slot: number): boolean {
     const { table, deadlines } = this.#parts.core.queues;
     const { deadLetters } = this.#parts.queues;
@@ -372,7 +375,8 @@ export class Recovery implements RecordVisitor {
   /** Call after the last record. Updates the positions of moved bodies and drops empty message groups. `placeOf` moves further bodies. */
   finish(placeOf?: (position: number) => number | undefined): void {
     const { core, logs } = this.#parts;
-    // A store with channels has been served since, and has lost its checkpoint.
+    // Refuse an unfinished import, unless the store has channels. Such a store has been served since the import, and has
+    // only lost its checkpoint.
     if (this.#moved.has(IMPORT_BEGUN) && core.queues.byId.size + logs.byId.size === 0)
       throw unfinishedImport();
     if (this.#moved.size > 0) relocateBodies(core, logs, (position) => this.#placeOf(position));

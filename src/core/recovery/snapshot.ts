@@ -68,7 +68,7 @@ export class Snapshot {
         );
       }
       if (leadership.held) await within(clock, leftMs, this.#housekeeping.pauseChanges() ?? nextTurn());
-      // A node that is short of CPU renews its lease late, and is still the leader afterwards.
+      // Wait for the leadership. A node that is short of CPU renews its node lease late, and is still the leader afterwards.
       else await new Promise<void>((resolve) => clock.after(LEASE_POLL_MS, resolve));
     }
     if (this.#isClosed) throw new BrokerError('unavailable', 'The backup has ended');

@@ -54,7 +54,10 @@ async function loadWholeIndex({ core, logs: { pages } }: PartitionState, log: Ev
   while (tail.end < end) tail.push(0, 0, log.lastStoredAt);
 }
 
-/** A page may list a transaction whose marker was in a later page. If that marker is gone, the transaction counts only while it has a batch. */
+/**
+ * Returns the aborted transactions that still have their marker or a batch in the log. A page may list a transaction whose
+ * marker was in a later page, and has since been compacted away.
+ */
 async function withoutCompacted(
   core: PartitionState['core'],
   index: EventIndex,

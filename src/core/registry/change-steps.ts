@@ -95,7 +95,10 @@ export class ChangeSteps {
     }
   }
 
-  /** Later sends are journaled after the deletion and fail with `not-found`, so they need no check. */
+  /**
+   * Throws if a condition of the deletion does not hold now. Later sends need no check, because they are journaled after the
+   * deletion and fail with `not-found`.
+   */
   #checkCondition(deletion: Deletion): void {
     const { channel, ifEmpty } = deletion;
     if (deletion.do === 'delete-log') {
@@ -300,7 +303,7 @@ export class ChangeSteps {
     const { groupedQueue } = queue;
     const end = this.#parts.queues.channels.beginDeletion(queue.name);
     return {
-      // What is being written is stored, and confirmed, before the deletion.
+      // The count includes the messages that are being written, because they are stored and confirmed before the deletion.
       version: isCounted ? waitingIn(this.#parts.queues.stats(queue.name)) + queue.arriving : 0,
       write: (w) => {
         if (!groupedQueue.settings.durable) return;

@@ -88,7 +88,10 @@ export class Changes {
     return this.pending === 0 ? undefined : (this.#pause ??= deferred()).promise;
   }
 
-  /** A cluster's draining leader still removes entries, because the publishes that it waits for may wait for a deletion hold to end. */
+  /**
+   * Whether these changes are allowed during a drain. A cluster's leader still removes registry entries then: the drain
+   * waits for publishes, and a publish may wait for a deletion hold to be removed.
+   */
   #passesDrain(changes: readonly Change[]): boolean {
     const isLeaving = this.#parts.queues.admission.stopping && this.#core.leadership !== UNCONTESTED;
     return isLeaving && changes.length > 0 && changes.every((change) => change.do === 'remove');
@@ -111,7 +114,10 @@ export class Changes {
     });
   }
 
-  /** A microtask lets one tick's callers share a round, and keeps a round from starting inside a commit. */
+  /**
+   * Begins the next round in a microtask, so that the callers of one tick share a round, and no round begins inside a
+   * commit.
+   */
   #beginSoon(): void {
     if (this.#beginsSoon || this.pending > 0 || this.#waiting.length === 0) return;
     this.#beginsSoon = true;
@@ -133,7 +139,8 @@ export class Changes {
       this.#run(batch);
     }
     this.#waiting.splice(0, count);
-    // A round that writes nothing has ended already, and the next would follow in the same turn of the event loop.
+    // After a large round that wrote nothing, yield to the event loop. That round has already ended, so the next round would
+    // run in the same turn.
     if (changes >= ROUND_CHANGES_MAX && this.pending === 0) this.#holdForOneTurn();
     // Needed when every batch was rejected, since no commit will start the next round.
     this.#beginSoon();

@@ -54,9 +54,9 @@ export type Deletion =
       readonly ifEmpty?: boolean;
       /** With `ifEmpty`: delivered messages that await their settlement do not count, and are dropped with the queue. */
       readonly dropsLeased?: boolean;
-      /** This is still its `lastSequence`, and no message is on its way to it. */
+      /** The queue's `lastSequence` is still this number, and no message is on its way to the queue. */
       readonly ifLastSequence?: number;
-      /** Its result is the number of ready and delayed messages that went with it. */
+      /** The deletion's result is the number of ready and delayed messages that were deleted with the queue. */
       readonly isCounted?: boolean;
     }
   | { readonly do: 'delete-log'; readonly channel: ChannelName; readonly ifEmpty?: boolean };

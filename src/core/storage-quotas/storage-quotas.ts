@@ -74,8 +74,8 @@ export class StorageQuotas {
   }
 
   /**
-   * Its kind is `unavailable`, so that whatever moves confirmed messages keeps them and tries again. Only the log names the channel,
-   * which may be another team's.
+   * The error for the first of these channels whose quota is full, if any. The error's kind is `unavailable`, so that code
+   * which moves confirmed messages keeps them and tries again. Only the log names the channel, which may be another team's.
    */
   refusalAmong(
     channels: readonly ChannelName[],

@@ -7,7 +7,10 @@ export interface StorageQuota {
   covers(channel: string): boolean;
 }
 
-/** A move may take a quota to this multiple of its limit. Its source may be what fills the quota, but it may also multiply its messages. */
+/**
+ * A move may fill a quota to this multiple of its limit. Moves need extra room because their source may be what fills the
+ * quota, and they need a bound because a move may multiply messages.
+ */
 const MOVE_FACTOR_MAX = 2;
 
 export function refusesMoves({ usedBytes, bytesMax }: StorageQuota): boolean {

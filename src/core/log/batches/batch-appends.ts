@@ -32,7 +32,10 @@ export function isRepeat({ batches }: BatchLog, batch: NewBatch): boolean {
   return batch.producerId !== NO_PRODUCER && typeof batches.producers.check(batch) === 'object';
 }
 
-/** The original may still be on its way to the disk, and then its duplicate shares its fate. */
+/**
+ * Confirms a duplicate batch. If the original is still being written, the duplicate waits for that write, and fails if it
+ * fails.
+ */
 function confirmDuplicate(core: CoreContext, log: BatchLog, original: RecentBatch): Promise<BatchOutcome> {
   const { offset, storedAt } = original;
   return new Promise((resolve, reject) => {

@@ -41,7 +41,10 @@ function plan({ index, first, last, page }: IndexPart, request: BatchReadRequest
   return { first, end, bytes, next: Math.min(limit, page?.end ?? limit) };
 }
 
-/** The journal cannot see this by itself, because the logs that share it are read at the same time, and each skips the others' batches. */
+/**
+ * Whether these batches lie close together in the journal, so that reading large blocks pays. The journal cannot detect this
+ * by itself, because the logs that share it are read at the same time, and each skips the others' batches.
+ */
 function isDense({ index }: IndexPart, first: number, end: number): boolean {
   let bytes = 0;
   for (let sequence = first; sequence < end && bytes < DENSE.bytesMin; sequence++) {
@@ -69,7 +72,7 @@ export async function readPage(
   return source.pages.withPart(log, offset, (part) => readPart(source, log, part, request));
 }
 
-/** The bodies are copied, because the journal reuses its buffers. */
+/** Reads batches from one part of the index. Their bodies are copied, because the journal reuses its buffers. */
 async function readPart(
   source: LogSource,
   log: BatchLog,
@@ -98,7 +101,7 @@ async function readPart(
     if (payload === undefined) {
       payload = await readOrDamage(core, position, length, isDense(part, sequence, end));
       if (log.deleted) throw new BrokerError('not-found', `Log '${log.name}' was deleted`);
-      // The plan and the list of aborted transactions no longer fit the log.
+      // Stop if the log has changed during the read, because the plan and the list of aborted transactions no longer fit it.
       if (state.revision !== revision || isOutdated(log, part, sequence)) {
         const last = batches.at(-1);
         if (last === undefined) return readPage(source, log, request);

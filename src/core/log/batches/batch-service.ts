@@ -92,7 +92,7 @@ export class BatchService implements BatchLogs {
     // A marker passes a resource alarm, because an open transaction blocks the log's readers.
     if (isMarker(batch)) this.#admission.checkChange(false);
     else {
-      // A producer that repeats a stored batch must learn that it is stored.
+      // A repeat of a stored batch passes the quotas, because its producer must learn that the batch is stored.
       const passesQuotas = this.#core.storageQuotas !== undefined && isRepeat(log, batch);
       const form = passesQuotas ? amended(FORMS.send, 'quota-checked') : FORMS.send;
       const batches = [batch];
@@ -194,7 +194,10 @@ export class BatchService implements BatchLogs {
   }
 }
 
-/** A number that the header's encoding cannot hold would damage the offsets of every later batch. */
+/**
+ * Throws `invalid-argument` for a number that the header's encoding cannot hold, which would damage the offsets of every
+ * later batch.
+ */
 function requireValid({ count, maxTime, producerId, producerEpoch, firstSequence }: NewBatch): void {
   for (const value of [count - 1, maxTime + 1, producerId + 1, producerEpoch, firstSequence])
     if (!Number.isSafeInteger(value) || value < 0)

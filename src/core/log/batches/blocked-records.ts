@@ -1,7 +1,10 @@
 import type { BatchLogs } from '../../batch-types.js';
 import type { ChannelName } from '../../channel-name.js';
 
-/** How much is read after the beginning of an open transaction. Whatever lies beyond counts as work. */
+/**
+ * How many bytes are read after the beginning of an open transaction. All offsets beyond them are counted as confirmed
+ * records.
+ */
 const READ_BYTES_MAX = 1024 * 1024;
 
 /** Counts the confirmed records that wait behind an open transaction. `offset` must not be before the stable offset. */

@@ -9,7 +9,10 @@ import { EVENT_MEMORY_BYTES } from '../event-index.js';
 import type { EventLog } from '../event-log.js';
 import { messageAsBatch } from '../../records/batch-codec.js';
 
-/** An index stays in memory from the first open transaction on. Its log is refused before that raises the alarm for everyone. */
+/**
+ * Refuses an append if memory is short and an open transaction keeps too much of this log's index in memory. The index
+ * cannot be paged out from the first open transaction on, and would otherwise raise the memory alarm for all clients.
+ */
 export function requireIndexRoom({ memory, limits }: CoreContext, { name, index, batches }: EventLog): void {
   if (batches === undefined || batches.producers.open.size === 0) return;
   const shareBytes = storedShareBytes(memory.storedBytes, limits.memoryBytesMax);
@@ -22,7 +25,10 @@ export function requireIndexRoom({ memory, limits }: CoreContext, { name, index,
   );
 }
 
-/** Throws if the protocol of a batch log refuses one of these messages. It sees them as it will when they are read. */
+/**
+ * Throws if the protocol of a batch log refuses one of these messages. The protocol sees each message in the form in which
+ * it will later be read.
+ */
 export function admitMessages(core: CoreContext, log: EventLog, events: readonly OutgoingMessage[]): void {
   requireIndexRoom(core, log);
   const admit = core.translators.get(log.settings.batchFormat ?? '')?.admit;

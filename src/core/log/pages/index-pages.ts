@@ -32,7 +32,7 @@ export interface Scan {
 
 /** The events that a scan visits before other work gets a turn. */
 const EVENTS_PER_TURN = 32_768;
-/** Decoding such a page costs less than reading it. */
+/** A page with up to this many events counts as small: decoding it costs less than reading it. */
 const SMALL_PAGE_EVENTS = 256;
 
 /** Whether an event of a part has been trimmed, or has gone to another part, since the part was found. */
@@ -149,14 +149,14 @@ export class IndexPages {
   /** Applies an indexPage record: the page takes the place of the pages and the tail's events with keys in `[from, to)`. It reads nothing. */
   install(log: EventLog, { from, to, position, copyPosition, payload }: PageRecord): void {
     const { index: tail, firstKey } = log;
-    // A repair has dropped an entry that this one builds on.
+    // Ignore the record if a repair has dropped an earlier entry that it builds on.
     if (to > log.endKey || tail.atOffset(from) > tail.first) return;
     const page = Object.assign(new StoredPage(), { position, copyPosition, length: payload.length, end: to });
     page.summarize(decodePage(payload, position).index, firstKey, this.#core.journal.extentBytes);
     const at = log.pageAt(from);
     const replaced = log.pageAt(to) - at;
     log.pagedFrom = firstKey;
-    // Added first, because an extent that becomes empty forgets that it is shared.
+    // Add the new page before removing the old pages, because an extent that becomes empty loses its mark as shared.
     if (page.count > 0) this.add(log, page, at + replaced);
     this.#remove(log, at, replaced);
     this.trimTail(log, tail.atOffset(to));

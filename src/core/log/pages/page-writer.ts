@@ -76,7 +76,8 @@ export class PageWriter {
       const { end, count: more } = page;
       if (more > total * MERGE_RATIO || more + total > this.#core.limits.indexPageEvents) break;
       const content = await this.#pages.load(log, page);
-      // Compaction may have removed such a transaction's marker. A reader must not get it together with the producer's later batches.
+      // Do not absorb a page with an aborted transaction that ends after it. Compaction may have removed that transaction's
+      // marker, and a reader must not get the transaction together with its producer's later batches.
       if (content === undefined || content.aborted.some(({ markerOffset }) => markerOffset >= end)) break;
       absorbed.unshift({ page, content });
       total += more;
@@ -129,7 +130,10 @@ export class PageWriter {
     });
   }
 
-  /** Without a copy, one damaged entry would cost all the events of a page. It is lost only together with the entry that follows. */
+  /**
+   * Writes a second copy of a page in an entry of its own, because one damaged entry would otherwise lose all the page's
+   * events. If this write fails, so does that of the page, which follows it.
+   */
   #writeCopy(payload: Uint8Array): Position {
     const { pipeline } = this.#core;
     pipeline.main.begin(BYTES_RECORD_BYTES + payload.length);

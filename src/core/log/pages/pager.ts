@@ -5,12 +5,18 @@ import type { EventLog } from '../event-log.js';
 import type { LogService } from '../log-service.js';
 import { PageDraft } from './page-writer.js';
 
-/** A store keeps its format until its tails hold this many times `indexTailEventsMax`. */
+/**
+ * Paging first begins when the tails hold this many times `indexTailEventsMax`. Until then, the store keeps its older
+ * format.
+ */
 const FIRST_USE_FACTOR = 4;
 /** The logs, and the full pages, that share one commit. */
 const LOGS_PER_STEP = 128;
 const PAGES_PER_STEP = 4;
-/** A shorter tail stays in memory, where it takes little more than the summary of a page. */
+/**
+ * A tail with less than this fraction of a page's events stays in memory, where it takes little more than a page's summary
+ * would.
+ */
 const PAGE_SHARE_MIN = 1 / 256;
 /** If a pass could not get below the limit, the next one waits until the tails have grown by this share of it. */
 const GROWTH_SHARE = 1 / 4;
@@ -153,7 +159,10 @@ export class Pager {
     return step;
   }
 
-  /** Writes all its pages in one tick, so none of them can be stored without those before it. */
+  /**
+   * Moves a log's oldest events into pages. All pages are written in one tick, so that none can be stored without the pages
+   * before it.
+   */
   async #seal(log: EventLog, events: number): Promise<void> {
     const { writer } = this.#logs;
     const { index, batches } = log;
@@ -175,7 +184,10 @@ interface Move {
   readonly events: number;
 }
 
-/** A page lists the aborted transactions that overlap it, so it must end before the first open one. */
+/**
+ * The sequence up to which events can move into pages. A page lists the aborted transactions that overlap it, so it must end
+ * before the first open transaction.
+ */
 function movableEnd({ index, batches, committed }: EventLog): number {
   return batches === undefined ? committed + 1 : index.atOffset(batches.stable);
 }

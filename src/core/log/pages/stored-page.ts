@@ -63,7 +63,7 @@ export class StoredPage {
       this.lastStoredAt = index.storedAt(s);
       this.maxTime = Math.max(this.maxTime, index.maxTime(s));
     }
-    // A copy has no spare capacity.
+    // Copy the array with `slice`, because the copy has no spare capacity and so takes less memory.
     this.extents = [...extents].flat().slice();
     this.startWith(index, first);
   }

@@ -46,9 +46,9 @@ export async function storeDeadLetters(parts: DeadLetterParts, source: DeadLette
     const request = { channel: log.name, offset: first, before, maxBytes: STEP.bytes };
     const page = await readPage(parts, log, { ...request, atLeastOne: true, committedOnly: false });
     await hooks.reported(log.name);
-    // The settlement that gave the records up may have used this turn.
+    // Yield if the time slice is spent, perhaps by the settlement that gave up these records.
     if (slice.isSpent()) await slice.next();
-    // An outdated catalog may lack the target.
+    // Stop while the catalog is outdated, because it may lack the target.
     if (source.isClosed || !core.leadership.held || core.peerPartitions?.isStale?.() === true) return;
     const end = Math.min(before, Math.max(page.next, page.offsets.start));
     const target = hooks.deadLetterTarget(log.name, name);

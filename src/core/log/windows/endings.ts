@@ -28,7 +28,10 @@ const KIND_OF_OUTCOME: Readonly<Record<WindowOutcome, Ending['kind']>> = {
   interrupt: { cause: 'interrupted' },
 };
 
-/** Offsets before the window are finished, so they are passed over. Any other must be leased to the holder. */
+/**
+ * Checks a holder's settlements, and returns their endings or a refusal. Offsets before the window are already finished, and
+ * are skipped. Every other offset must be leased to the holder.
+ */
 export function checkSettlements(
   window: Window,
   { holder, node, settlements }: WindowSettleRequest,

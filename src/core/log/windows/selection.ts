@@ -74,12 +74,15 @@ function readyCohorts(runs: readonly WindowRun[]): WindowRun[][] {
   return cohorts;
 }
 
-/** The number of deliveries after which a record may be what makes its consumers fail. */
+/** The number of deliveries from which a record is suspected of making its consumers fail. */
 function suspectFrom({ deliveryLimit }: WindowRules): number {
   return Math.max(2, Math.ceil(deliveryLimit / 2));
 }
 
-/** Each delivery of suspect records has half as many, and the last has one. So one bad record does not use up its neighbours' deliveries. */
+/**
+ * Takes records of one cohort for a lease. Each redelivery of suspect records takes half as many, and the last takes a
+ * single record, so that one bad record does not use up its neighbours' deliveries.
+ */
 function takeFromCohort(runs: readonly WindowRun[], wanted: number, rules: WindowRules): WindowRun[] {
   const taken: WindowRun[] = [];
   let max = wanted;

@@ -39,7 +39,10 @@ export function writeWindow(w: EntryWriter, log: BatchLog, name: string, change:
   w.text(JSON.stringify(change));
 }
 
-/** Marks the lease of a last delivery. A node of 0.7.0 names no fetch, and would never confirm it. */
+/**
+ * Marks the lease of a last delivery as unconfirmed. A lease without a fetch is not marked, because it comes from a node of
+ * 0.7.0, which would never confirm it.
+ */
 function awaitingConfirmation(run: WindowRun, { deliveryLimit }: WindowRules): WindowRun {
   if (run.lease?.fetch === undefined || run.deliveries < deliveryLimit) return run;
   return { ...run, lease: { ...run.lease, isUnconfirmed: true } };
@@ -94,7 +97,10 @@ export class ServedWindow implements DeadLetterSource {
     return next < end || end - start < sizeMax;
   }
 
-  /** Takes over the stored leases. Those that are kept begin again, because their holders could not reach a leader meanwhile. */
+  /**
+   * Takes over the stored leases. A lease that is kept gets its full duration again, because its holder could not reach a
+   * leader meanwhile.
+   */
   resume(keepsLeases: boolean): void {
     const now = this.#parts.core.clock.now();
     const runs = this.state.runs.flatMap((run): WindowRun | [] => {
@@ -107,7 +113,7 @@ export class ServedWindow implements DeadLetterSource {
     this.#schedule();
   }
 
-  /** Leases run one at a time, or several would read the same batches. */
+  /** Runs one lease request at a time, because concurrent requests would read the same batches. */
   lease(request: WindowLeaseRequest): Promise<LeasedBatches> {
     const leased = this.#lastLease.then(() => this.#lease(request));
     const forget = (): void => undefined;
@@ -150,7 +156,7 @@ export class ServedWindow implements DeadLetterSource {
     const batches = page.batches.filter(
       ({ offset, count }) => cutRuns(leased, offset, offset + count).length > 0,
     );
-    // A consumer finds out that leased offsets have no records only while it reads a batch.
+    // Return at least one batch, because a consumer notices that leased offsets have no records only while it reads a batch.
     return { ranges, batches: batches.length > 0 ? batches : page.batches.slice(0, 1) };
   }
 

@@ -48,7 +48,7 @@ export class WindowService {
     const window = this.#find(log, request.window);
     const leased = await window?.lease(request);
     if (request.node === undefined || leased === undefined || leased.ranges.length === 0) return leased;
-    // The next leader knows a lease only from the journal.
+    // Answer only when the lease is stored, because the next leader knows a lease only from the journal.
     window?.unanswered.add(request);
     await this.#stored({}).finally(() => window?.unanswered.delete(request));
     return leased;
@@ -133,7 +133,7 @@ export class WindowService {
 
   #serve(log: BatchLog, name: string): ServedWindow | undefined {
     const state = log.batches.windows?.get(name);
-    // An alert sees the first dead letter only if its counter was 0 before.
+    // Start the counter at 0, because an alert on its increase would otherwise miss the first dead letter.
     if (!this.deadLetterCounts.has(log.name)) this.deadLetterCounts.set(log.name, 0);
     if (state !== undefined) this.#served.set(state, new ServedWindow(this.#parts, log, name, state));
     return this.#served.get(state);

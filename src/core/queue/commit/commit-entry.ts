@@ -15,7 +15,7 @@ import type { CommitPlan, PlannedSettlement } from './commit-plan.js';
 /** The part of a commit's journal entry that concerns existing messages and groups. */
 export class CommitEntry implements ImmediateSource {
   readonly takesEffect = 'at-once';
-  /** The entry also has the call's result. */
+  /** Always true, because the entry also stores the call's result. */
   readonly durable = true;
   readonly size: number;
   readonly #onDurable: () => void;
@@ -23,7 +23,7 @@ export class CommitEntry implements ImmediateSource {
   readonly #plan: CommitPlan;
   readonly #at: number;
   readonly #hold: GroupHold;
-  /** Where each new content is in the entry. That of a queue that is not durable is missing. */
+  /** The offset of each new content in the entry. Content for a queue that is not durable is not in the entry. */
   readonly #offsets = new Map<Uint8Array, number>();
   /** The slots whose new content is in the entry. */
   readonly #stored: { readonly slot: number; readonly content: Uint8Array }[] = [];

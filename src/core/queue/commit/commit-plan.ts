@@ -45,7 +45,7 @@ export interface CommitPlan {
   readonly cancellations: readonly PlannedMessage[];
   /** The encoded states by group. Undefined removes one. */
   readonly states: ReadonlyMap<Queue, Uint8Array | undefined>;
-  /** All its content, that of the sends included. */
+  /** The admission of all the commit's content, including its sends. */
   readonly admitted: AdmittedBatch;
 }
 
@@ -98,7 +98,8 @@ export class CommitPlanner {
     const { batchMax } = this.#core.limits;
     if (Math.max(settlements.length, cancellations.length, states.length) > batchMax)
       throw new TooLarge(`A commit may contain at most ${batchMax} changes of each kind`);
-    // A consumer may need to store a state in order to go on, so a quota treats that as a move without a named source.
+    // Check the quota for group states as for a move without a named source, which is refused only at twice the limit. A
+    // consumer may need to store a state in order to go on.
     const stateTargets = states.flatMap(({ lock, bytes }) =>
       bytes === undefined ? [] : [{ channel: lock.group }],
     );
@@ -191,7 +192,7 @@ function formOfCommit({ settlements = [] }: Commit): Form {
   return settlements.length > 0 ? FORMS.commit : FORMS['commit-of-sends'];
 }
 
-/** Extending an injected duplicate has no effect, so it can test a token. */
+/** A settlement that tests whether a token belongs to an injected duplicate. Extending such a duplicate has no effect. */
 const PROBE = { kind: 'extend', leaseMs: 0 } as const;
 
 /** Room for the fields of a typical message besides its body. */

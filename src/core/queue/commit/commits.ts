@@ -113,7 +113,10 @@ export class Commits {
     return delivery && new Promise((resolve) => delivery.wait(resolve));
   }
 
-  /** A duplicate must not be dropped for an original whose write may still fail, because the rest of the commit would stand. */
+  /**
+   * If a send duplicates a message that is still being written, returns a promise for the end of that write. The duplicate
+   * must not be dropped earlier, because the original's write may still fail while the rest of the commit stands.
+   */
   #pendingOriginalsOf(
     sends: readonly OutgoingMessage[],
     awaited: Set<DedupEntry>,
@@ -153,8 +156,8 @@ export class Commits {
   }
 
   /**
-   * The entry has made these messages held dead letters, which a restart would move too. So a failure from here on does not fail the
-   * commit, and the promise never rejects.
+   * Moves the messages that the commit has dead-lettered. Never rejects: the entry has already made them held dead letters,
+   * which a restart would move too, so a failure here does not fail the commit.
    */
   async #moveDeadLetters({ settlements }: CommitPlan): Promise<void> {
     const dead = settlements.flatMap(({ queue, slot, death }) =>

@@ -132,7 +132,10 @@ export class DeadLetterRoutes {
     return this.#admission.quotaRefusal(AT_MOST_ONCE, copies) !== undefined;
   }
 
-  /** A dead letter whose move has failed is held again. */
+  /**
+   * Returns what became of a held dead letter after an attempt to move it. If the move has failed, the message is held
+   * again.
+   */
   #outcomeOf({ queue, slot }: DeadLetterPlace, leaving: Promise<void> | undefined): Forwarding {
     if (leaving !== undefined) this.#underWay.leavesAfter(leaving);
     return this.#core.queues.heldDeadLetters.of(queue.groupedQueue)?.bySlot.has(slot) === true
@@ -196,14 +199,15 @@ export class DeadLetterRoutes {
         this.#refusing(copy, view, AT_LEAST_ONCE) !== undefined
       )
         full.add(copy.channel);
-    // Beside a spare copy, the others may only stand in for a target whose deletion can still fail.
+    // Send nothing yet if there is a spare copy. The other copies may then only stand in for a target whose deletion can
+    // still fail.
     const isUndecided = copies.some(({ isSpare }) => isSpare);
     const free = isUndecided ? [] : copies.filter(({ channel }) => !full.has(channel));
     if (free.length === copies.length) {
       this.#core.queues.pick(queue, letter.slot);
       return this.#outcomeOf(from, this.#leave(from, view, this.#reported(from, routable, copies)));
     }
-    // A write to a log may fail later, so logs get their copy in the last step.
+    // Send only to queues for now. Logs get their copies in the last step, because a write to a log may fail later.
     const early = this.#reported(from, routable, this.#parted(free).toQueues).map((copy) => ({
       ...copy,
       reRoutedFrom: queue.name,
@@ -232,7 +236,7 @@ export class DeadLetterRoutes {
     const { table } = this.#core.queues;
     const view = new MessageView(body, this.#core.translators);
     const { reRoutedFrom = '', delayedTo = 0 } = table.extras.get(slot) ?? {};
-    // A parked or held message is delayed beyond the present.
+    // Ignore a delay that ends after the time of death. It only marks a parked or held message.
     const availableAt = Math.max(table.enqueuedAt(slot), delayedTo <= at ? delayedTo : 0);
     const place = { sequence: table.sequence(slot), availableAt };
     return { queue, reason, at, view, receiveCount: table.receives(slot), reRoutedFrom, place };
@@ -357,7 +361,7 @@ export class DeadLetterRoutes {
     const view = new MessageView(Buffer.from(body), this.#core.translators);
     return new Promise((resolve) => {
       const ended = (written: boolean): void => {
-        // A copy would create a queue that has been deleted meanwhile.
+        // Leave out the queues that have been deleted meanwhile, because a copy would create them again.
         const left = toQueues.filter((copy) => this.#targets.exists(copy));
         if (!written) this.#keep(from);
         else if (from.queue.deleted) {
@@ -410,7 +414,10 @@ export class DeadLetterRoutes {
     }
   }
 
-  /** A copy for a log that goes through an outbox is written like one for a queue. */
+  /**
+   * Splits the copies by how they are written. A copy for a log that goes through an outbox is written like a copy for a
+   * queue.
+   */
   #parted(copies: readonly DeadLetterCopy[]): PartedCopies {
     const toLogs = copies.filter(
       (copy) => copy.toLog === true && this.#channels.outboxPort?.forDeadLetter(copy) === undefined,

@@ -36,7 +36,10 @@ import { expireGroupWith } from './group-expiry.js';
 /** Pause before retrying a dead letter that could not be moved. */
 const RETRY_MS = 1000;
 const UNSLICED_READS = 500;
-/** More than a send can add, so that its sender finds the queue within its limits. A lowered limit can take several turns. */
+/**
+ * Trimming may pause only if it has more than this many messages to drop. That is more than one send can add, so a sender
+ * finds the queue within its limits. A lowered limit can take several ticks.
+ */
 const TRIMMED_AT_ONCE_MAX = 20_000;
 /** How many messages one dispatch removes that have expired behind the front of their queue. The sweeper removes the rest in later turns. */
 const EXPIRED_AT_ONCE_MAX = 10_000;
@@ -104,7 +107,10 @@ export class DeadLetters {
     this.#routes.logs = logs;
   }
 
-  /** Whether the message's TTL has ended. For a ready message, not while dispatch may still give it to a waiting receiver. */
+  /**
+   * Whether the message's TTL has ended. It is false for a ready message that has just arrived, until dispatch has offered
+   * it to waiting receivers.
+   */
   pastLife(slot: number, now: number): boolean {
     const store = this.#core.queues;
     const expiresAt = store.table.extras.get(slot)?.expiresAt ?? 0;
@@ -235,13 +241,14 @@ export class DeadLetters {
 
   #sendBy(route: string, queue: Queue, slot: number, reason: DeadLetterReason): Promise<void> | undefined {
     this.#core.queues.pick(queue, slot);
-    // Groups that have only a key keep their queue's order.
+    // Read in order within each group. The groups that `groupKey` forms share one order, that of their queue.
     const line = queue.key === undefined ? queue : queue.groupedQueue.base;
     const before = this.#reads.get(line);
     const body = before === undefined ? this.#bodies.peek(slot) : undefined;
     if (body !== undefined) return this.#routes.send({ queue, slot }, { route, reason, body });
     const readBody = (): Promise<Uint8Array> => this.#bodies.read(slot);
-    // Reads from the cache resolve at once, so a long chain of them would not end the turn.
+    // Yield when the time slice is spent. Reads from the cache resolve at once, so a long chain of them would otherwise
+    // block the event loop.
     const next = (): Promise<Uint8Array> =>
       queue.groupedQueue.picked > UNSLICED_READS && this.#slice.isSpent()
         ? this.#slice.next().then(readBody)
@@ -305,7 +312,8 @@ export class DeadLetters {
     if (queue.deleted) queues.discardPicked(slot);
     else if (!this.#held.holdAgain(queue, slot)) {
       const until = afterJump(clock) + RETRY_MS;
-      // At the tail, it would outlive newer messages that a length limit then drops in its place.
+      // Keep an expired message's position. At the tail it would outlive newer messages, which a length limit would then
+      // drop in its place.
       if (this.pastLife(slot, clock.now())) queues.putDelayed(queue, slot, until);
       else queues.hideUntilRetry(queue, slot, until);
     }

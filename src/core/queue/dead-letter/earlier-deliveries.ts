@@ -4,8 +4,9 @@ import type { Queue } from '../state/grouped-queue.js';
 import type { Extras, MessageTable } from '../state/message-table.js';
 
 /**
- * The table has no time before a message's enqueue time. So a dead letter stores its first receive time after this prefix in
- * `maxReceiveQueue`, which every release reads, and ignores while `maxReceiveCount` is 0. No channel name has a space.
+ * A dead letter stores its first receive time as text in `maxReceiveQueue`, after this prefix, because the message table
+ * cannot hold a time before the enqueue time. Every release reads that field, and ignores it while `maxReceiveCount` is 0.
+ * No channel name has a space.
  */
 const FIRST_RECEIVE_PREFIX = ' ';
 

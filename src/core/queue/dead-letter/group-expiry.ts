@@ -16,7 +16,8 @@ export function expireGroupWith(core: CoreContext, queue: Queue, expired: number
   const now = readyExpiryTime(core.clock, queue.groupedQueue, core.clock.now());
   const livesOn = (slot: number): boolean =>
     slot >= 0 && slot !== expired && (table.extras.get(slot)?.expiresAt || Infinity) > now;
-  // Checking only the ends keeps the expiry of a whole group linear. A message between expired ones is at an end once they have left.
+  // Check only the two ends of the list for live messages, so that the expiry of a whole group takes linear time. A live
+  // message between expired messages is at an end once those have left.
   const list = queue.list(0);
   const first = list.head === expired ? table.next(expired) : list.head;
   if (!(livesOn(first) || livesOn(list.tail)) || !expiresGroup(target.route.slice(colon + 1))) return;

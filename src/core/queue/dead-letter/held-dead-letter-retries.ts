@@ -45,7 +45,7 @@ interface Retries {
 export class HeldDeadLetterRetries {
   readonly #core: CoreContext;
   readonly #parts: Parts;
-  /** Each of these has a round that is scheduled or running. */
+  /** Every queue in this map has a round that is scheduled or running. */
   readonly #retries = new Map<GroupedQueue, Retries>();
 
   constructor(core: CoreContext, parts: Parts) {
@@ -88,7 +88,10 @@ export class HeldDeadLetterRetries {
     return true;
   }
 
-  /** After recovery. A checkpoint has no index of held messages, and shows one that was being forwarded as ready. */
+  /**
+   * Rebuilds the held dead letters after recovery. A checkpoint has no index of them, and shows a dead letter that was being
+   * forwarded as ready.
+   */
   resume(): void {
     const store = this.#core.queues;
     const { table } = store;
@@ -209,7 +212,10 @@ export class HeldDeadLetterRetries {
     return this.#parts.release(queue, letter, body);
   }
 
-  /** False once it was purged, forwarded or deleted with its queue: its slot may be another message's by then. */
+  /**
+   * Whether the dead letter is still held. It is not once it was purged, forwarded or deleted with its queue, and its slot
+   * may then belong to another message.
+   */
   #holds(groupedQueue: GroupedQueue, letter: HeldDeadLetter): boolean {
     return this.#core.queues.heldDeadLetters.of(groupedQueue)?.bySlot.get(letter.slot) === letter;
   }

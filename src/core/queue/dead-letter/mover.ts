@@ -132,7 +132,10 @@ export class Mover {
     }
   }
 
-  /** Undefined if it has to be read from the disk. */
+  /**
+   * The encoded message to store: the replacement if there is one, or else the original. Undefined if it has to be read from
+   * the disk.
+   */
   #contentOf({ queue, slot }: Picked, { replacement, target }: MoveOrder): Uint8Array | undefined {
     if (replacement === undefined) return this.#bodies.peek(slot);
     const w = new ByteWriter();
@@ -205,7 +208,10 @@ export class Mover {
     };
   }
 
-  /** Undefined for a message without one. The body is not read, so it is the priority that the message had in its queue. */
+  /**
+   * The priority that a moved message brings to its target, or undefined for none. Unless the order gives a priority, it is
+   * the priority that the message had in its queue, because the body is not read.
+   */
   #priorityOf(slot: number, order: MoveOrder): number | undefined {
     const { queues } = this.#core;
     if (order.priority === 0 && order.isPriorityGiven !== true) return undefined;
@@ -256,7 +262,7 @@ export class Mover {
     this.#core.queues.remove(from.queue, from.slot);
   }
 
-  /** Calls that report counts wait for the arrivals of this execution. */
+  /** Begins an execution, and registers its arrivals as pending, so that calls which report counts wait for them. */
   #begin(arrivals: readonly PassedOn[], source: ImmediateSource | undefined, bytes: number): Execution {
     const execution = this.#executor.begin({ outcomes: [...arrivals], source, bytes });
     for (const { queue } of arrivals) this.#underWay.left(queue.groupedQueue);
@@ -272,7 +278,8 @@ export class Mover {
 
   /** Sends copies of a message to `copies` and, in the same entry, removes the picked slot it came from, if any. */
   resend(view: MessageView, copies: readonly DeadLetterCopy[], from: Picked | undefined): void {
-    // A route names only queues that exist. The channel to which a full queue passes a message on may be missing.
+    // Create missing queues. A route names only queues that exist, but the channel to which a full queue passes a message on
+    // may be missing.
     const admitted = this.#admission.admitStored(amended(FORMS['routed-dead-letter'], 'create-missing'));
     const planned = copies.map((copy) => {
       const address = this.#channels.outboxPort?.forDeadLetter(copy);

@@ -13,12 +13,18 @@ import type { Channels } from '../state/channels.js';
 
 /** The connectors register their routers after the broker has opened, so a missing one is reported only after this time. */
 const ROUTERS_DUE_MS = 30_000;
-/** Each copy in an outbox lists the others. With more targets than this, a dead letter is not routed again when one of them is deleted. */
+/**
+ * A dead letter with more targets than this is not routed again when one of them is deleted, because each copy in an outbox
+ * would have to list all targets.
+ */
 const LISTED_TARGETS_MAX = 16;
 
 type Logs = () => { has(name: ChannelName): boolean } | undefined;
 
-/** Asks the connectors' routers where a dead letter goes. One that meets the deletion of a target goes where it would have gone afterwards. */
+/**
+ * Asks the connectors' routers where a dead letter goes. If a target is being deleted, the dead letter goes where it would
+ * have gone after the deletion.
+ */
 export class RouteTargets {
   readonly #core: CoreContext;
   readonly #channels: Channels;
@@ -52,7 +58,8 @@ export class RouteTargets {
     }
     try {
       let copies = router(rest, letter);
-      // Such a router has no other target, and decides after the deletion whether the message stays.
+      // Keep the message for now if its target is being deleted and the router cannot route it again. Such a router has no
+      // other target, and decides after the deletion whether the message stays.
       if (router.again === undefined && this.#channels.deletionOf(copies) !== undefined) return undefined;
       if (copies.some(this.#isGone)) {
         const others = (router.again === undefined ? copies : router(rest, letter, this.#isGone)).filter(
@@ -74,7 +81,10 @@ export class RouteTargets {
     }
   }
 
-  /** The further targets of a copy whose own was deleted on its way. Throws `unavailable` while its router is missing. */
+  /**
+   * Returns the new targets of a copy whose target was deleted while the copy was in transit. Throws `unavailable` while its
+   * router is missing.
+   */
   again(copy: StoredMessage, routing: Routing): readonly DeadLetterCopy[] {
     if (routing.channels.length === 0) return [];
     const { router, rest } = this.#routerOf(routing.route);

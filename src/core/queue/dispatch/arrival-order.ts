@@ -6,18 +6,22 @@ import { State } from '../state/message-table.js';
 import type { Finished } from '../state/pauses.js';
 import type { Leftovers } from './leftovers.js';
 
-/** Each dispatch during a pause goes through these messages again. If there are more, they count as waiting, and their priorities apply. */
+/**
+ * The most new messages whose order of arrival is kept during a pause, because each dispatch goes through them again. If
+ * there are more, they count as waiting, and their priorities apply.
+ */
 const KEPT_IN_ORDER_MAX = 256;
 
 interface Parts {
   readonly leftovers: Leftovers;
-  /** Dispatches from the queue. Returns it if its limits apply now. */
+  /** Dispatches from the queue. Returns the queue if its dispatch has finished, so that its TTL and length limits apply now. */
   readonly serve: (queue: GroupedQueue) => Finished | undefined;
 }
 
 /**
- * A priority counts only among waiting messages. So those that were enqueued together are offered to consumers, and counted against
- * the length limit, in the order in which they were sent. The same goes for those that may push expired messages to the front.
+ * Offers messages that were enqueued together to consumers one by one, in the order in which they were sent, and applies the
+ * length limit after each. A priority counts only among messages that are already waiting. The same is done for new messages
+ * that may push expired messages to the front.
  */
 export class ArrivalOrder {
   readonly #core: CoreContext;
@@ -63,14 +67,18 @@ export class ArrivalOrder {
     );
   }
 
-  /** Takes the messages out, and returns them one by one. If dispatch pauses, returns those that it has not finished with. */
+  /**
+   * Takes the new messages out of the queue, and puts them back one by one with a dispatch after each. If dispatch pauses,
+   * returns the messages that it has not finished with.
+   */
   #serveSingly(queue: GroupedQueue, newlyEnqueued: readonly number[]): readonly number[] | undefined {
     const store = this.#core.queues;
     const { base, priorityTurns } = queue;
     const slots = this.#readyOf(queue, newlyEnqueued);
     for (const slot of slots) store.pick(base, slot);
     queue.priorityTurns = priorityTurns;
-    // Returning a message must not ask for another dispatch, which would repeat this one for as long as a pause lasts.
+    // Mark the queue as dirty, so that putting a message back does not schedule another dispatch. That dispatch would repeat
+    // this loop for as long as a pause lasts.
     queue.dirty = true;
     let pausedAt = -1;
     for (const [i, slot] of slots.entries()) {
@@ -82,7 +90,7 @@ export class ArrivalOrder {
       else if (!finished.base.deleted) this.#parts.leftovers.removeAfter(finished, slot);
     }
     queue.dirty = false;
-    // A consumer's callback or a dead letter has added these meanwhile.
+    // Schedule a dispatch for the messages that a consumer's callback or a dead letter has added meanwhile.
     if (queue.newlyEnqueued !== undefined) store.touch(queue);
     return pausedAt < 0 ? undefined : slots.slice(pausedAt);
   }

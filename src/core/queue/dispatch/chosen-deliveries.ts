@@ -75,7 +75,7 @@ export class ChosenDeliveries {
       stop = stopped;
       paused.push(lock);
     }
-    // The next dispatch must find them again, or it would take the queue for finished.
+    // Wake the paused locks again. Otherwise the next dispatch would not find them, and would consider the queue finished.
     for (const lock of paused) lock.wake();
     return stop;
   }
@@ -90,7 +90,10 @@ export class ChosenDeliveries {
     return 'finished';
   }
 
-  /** An overdue lock gets no more messages, unless a renewal that was made in time still arrives. */
+  /**
+   * Picks messages from a locked group. A lock that is past its end gets none, until a renewal that was made in time extends
+   * it.
+   */
   #pick(lock: HeldLock, request: ReceiveRequest): ReturnType<Picker['pickLocked']> {
     return lock.endsAt <= this.#core.clock.now() ? 'finished' : this.#picker.pickLocked(lock.group, request);
   }
@@ -180,7 +183,7 @@ export class ChosenDeliveries {
       if (isWanted) throw notLeader();
       return [];
     } finally {
-      // The group has dispatched nothing else meanwhile.
+      // Dispatch again, because the group was blocked while the bodies were read.
       lock?.wake();
       this.#core.queues.touch(groupedQueue);
       this.#parts.serveDirty();

@@ -16,14 +16,14 @@ export interface Selection {
 export interface ConsumerState {
   readonly only: ChannelName | undefined;
   readonly request: ConsumeRequest;
-  /** Marks its leases. See `Receivers`. */
+  /** The number that marks this consumer's leases in the message table. See `Receivers`. */
   readonly holder: number;
   readonly priority: number;
   readonly selection: Selection | undefined;
   readonly recipient: Recipient;
   credit: number;
   creditBytes: number;
-  /** The memory account allows its connection no more for now. */
+  /** The consumer's connection has used up its allowance in the memory account, and gets no messages for now. */
   waitsForMemory: boolean;
   cancelled: boolean;
   /** Its place in the rotation, while it has one. */
@@ -41,7 +41,7 @@ export interface Recipient {
   consumers: number;
   /** True while bodies are read from disk. None of its consumers gets anything else meanwhile. */
   loading: boolean;
-  /** Credit has been taken back during the loading, so those messages stay in the queue. */
+  /** Credit was taken back while bodies were being read, so the picked messages go back to the queue. */
   isRecalled: boolean;
   /** What has been picked in this round. */
   runs: Run[];
@@ -70,7 +70,10 @@ function wantsAnyMessage(consumer: ConsumerState): boolean {
   return consumer.selection === undefined && consumer.only === undefined && wantedBy(consumer) > 0;
 }
 
-/** Whether a consumer waits for a paused one of higher priority. Unwritten output lets other connections go first, as in RabbitMQ. */
+/**
+ * Whether `other` must wait for a paused consumer of higher priority. It must if they share a connection, or if `paused`
+ * only waits for the disk. Otherwise other connections go first, as in RabbitMQ.
+ */
 function holdsBack(paused: ConsumerState, other: ConsumerState): boolean {
   if (paused.priority <= other.priority) return false;
   return paused.recipient === other.recipient || pauseOf(paused) === 'loading';
@@ -82,8 +85,9 @@ interface Line {
 }
 
 /**
- * The order in which a queue's consumers are served, which is RabbitMQ's. Each priority has a line. A consumer goes to its end when it joins
- * and after each turn. One that has no credit at its turn leaves the line until it gets some.
+ * The order in which a queue's consumers are served, which is RabbitMQ's. Each priority has a line of consumers. A consumer
+ * goes to the end of its line when it joins, and after each turn. A consumer that has no credit at its turn leaves the line
+ * until it gets credit.
  */
 export class Rotation {
   /** The highest priority comes first. No line is empty. */
@@ -106,7 +110,10 @@ export class Rotation {
     this.forgetIfIdle(consumer);
   }
 
-  /** A recipient outlasts its consumers while it loads, so that a new consumer of its connection cannot overtake those messages. */
+  /**
+   * Forgets a recipient that has no consumers, unless it is still reading bodies. It is kept until then, so that a new
+   * consumer of its connection cannot overtake those messages.
+   */
   forgetIfIdle({ recipient, request: { connection } }: ConsumerState): void {
     if (recipient.consumers === 0 && !recipient.loading && connection !== undefined)
       this.#recipients.delete(connection.id);
@@ -139,13 +146,16 @@ export class Rotation {
         } else if (i < this.#lines.length - 1 && wantsAnyMessage(consumer) && mayTake(consumer))
           (awaited ??= []).push(consumer);
       }
-      // An empty line has been removed.
+      // Advance only if the line still exists. An empty line has been removed, and the next line now has its index.
       if (consumers.size > 0) i++;
     }
     return undefined;
   }
 
-  /** The first consumer in the lines that passes the test. They have those with credit, and some that have just used it up. */
+  /**
+   * Returns the first consumer in the lines that passes the test. The lines hold the consumers with credit, and some that
+   * have just used it up.
+   */
   find(test: (consumer: ConsumerState) => boolean): ConsumerState | undefined {
     for (const { consumers } of this.#lines)
       for (let link = consumers.first; link !== undefined; link = link.next)

@@ -25,14 +25,18 @@ interface Parts {
   readonly serveDirty: () => void;
 }
 
-/** Early dispatch does not ask a selector. */
+/**
+ * Whether the consumer rules out early dispatch: it has not opted in, or it has a selector, which early dispatch does not
+ * apply.
+ */
 function isLate({ early, selector }: ConsumeRequest): boolean {
   return early !== true || selector !== undefined;
 }
 
 /** The pause of the first consumer that wants messages and cannot get them now. */
 function firstPauseOf(queue: GroupedQueue): Stop {
-  // Those without credit may be thousands, so they are asked only if messages depend on it.
+  // Check the consumers without credit only if the result could keep messages from being dropped, because there may be
+  // thousands of them.
   const mayDrop = hasLeftovers(queue) || queue.pause !== undefined || queue.settings.retentionMs > 0;
   const paused = (mayDrop ? queue.consumers : queue.rotation)?.find(
     (consumer) => pauseOf(consumer) !== undefined && isServed(queue, consumer) && wantedBy(consumer) > 0,
@@ -179,7 +183,8 @@ export class Consumers {
       if (fed !== 'finished') stop = fed;
       if (consumer.selection !== undefined) (unmatched ??= new Set()).add(consumer);
       else if (!consumer.waitsForMemory) {
-        // What this one cannot get, no other can, unless a picked message frees its group.
+        // Stop the round. No other consumer can get a message if this consumer could not, unless it is limited to one group
+        // or a picked message frees its group.
         isExhausted = consumer.only === undefined && groupedQueue.picked === 0;
         break;
       }
@@ -279,7 +284,10 @@ export class Consumers {
     );
   }
 
-  /** Once a consumer has been cancelled, the later runs go back to the queue too, or they would overtake its messages. */
+  /**
+   * Hands each run to its consumer. From the first cancelled consumer on, all runs go back to the queue, because later runs
+   * would overtake that consumer's messages.
+   */
   #handAll(groupedQueue: GroupedQueue, runs: readonly Run[], bodies: Uint8Array[] | undefined): void {
     let at = 0;
     let rest = bodies;

@@ -27,7 +27,7 @@ import { electIfDue } from './single-active.js';
 import { UnreadableBodies } from './unreadable-bodies.js';
 import { Waits, type Waiter } from './waits.js';
 
-/** Dispatch asks for time only after this many messages of one queue, so that ordinary traffic never waits. */
+/** Dispatch checks its time slice only after this many messages of one queue, so that ordinary traffic is never postponed. */
 const UNSLICED_DELIVERIES = 4096;
 
 /** Dispatches messages: to waiting receives in order, and to consumers round-robin within their credit. */
@@ -51,7 +51,7 @@ export class Dispatcher {
   readonly #arrivalOrder: ArrivalOrder;
   #serving = false;
   #servesSoon = false;
-  /** Serves those who wait for a group of this queue, or in a locked one. */
+  /** Serves the calls that wait to lock a group of this queue, and the receives that wait in a locked group. */
   serveLocks: ((groupedQueue: GroupedQueue, locks: QueueLocks) => Stop) | undefined;
 
   constructor(
@@ -95,7 +95,10 @@ export class Dispatcher {
     else this.#core.scheduler.poke();
   }
 
-  /** Like `serveDirty`, after the caller's code. All credit that it grants meanwhile counts when the queues choose their consumers. */
+  /**
+   * Like `serveDirty`, but in a microtask, so that all the credit that the caller grants until then counts when the queues
+   * choose their consumers.
+   */
   serveSoon(): void {
     if (this.#servesSoon) return;
     this.#servesSoon = true;
@@ -119,7 +122,8 @@ export class Dispatcher {
         const withLeftovers = this.#serveAll();
         if (withLeftovers === undefined) break;
         for (const groupedQueue of withLeftovers) {
-          // The dead letters of an earlier queue may have reached this one.
+          // Check again that the queue's dispatch has finished, because an earlier queue's dead letters may have arrived in
+          // it.
           const finished = stillFinished(groupedQueue);
           if (finished !== undefined) this.#leftovers.remove(finished);
         }
@@ -194,7 +198,10 @@ export class Dispatcher {
     return groupedQueue.sorter;
   }
 
-  /** A receive that does not wait still lets its selector or the queue's sorter see all ready messages. */
+  /**
+   * Repeats a receive after it has waited for memory, its selector or the queue's sorter. Even a receive that does not wait
+   * for messages must see all that are ready.
+   */
   async #searchOn(place: ConsumePlace, request: ReceiveRequest): Promise<readonly Delivery[]> {
     return place.groupedQueue.base.deleted || !this.#core.leadership.held ? [] : this.receive(place, request);
   }
@@ -232,7 +239,7 @@ export class Dispatcher {
     if (groupedQueue.paused > 0) return 'rewind';
     const pausesAt = groupedQueue.ready - UNSLICED_DELIVERIES;
     while (groupedQueue.ready > 0) {
-      // A later receive would overtake the waiting ones during a pause.
+      // Postpone a long dispatch only if no receive is waiting, because a later receive would overtake it during the pause.
       if (groupedQueue.ready <= pausesAt && waiters.size === 0 && this.#postponed.postpones(groupedQueue))
         return 'slice';
       const ofWaiters = waiters.size > 0 ? this.#serveWaiter(groupedQueue) : 'finished';

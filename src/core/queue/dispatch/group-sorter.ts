@@ -34,7 +34,7 @@ export class GroupSorter {
   readonly #groups: KeyedGroups;
   readonly #slice = new Slice();
   #keyOf: Translator['groupKeyOf'];
-  /** A selector may want a message behind any number of groups. */
+  /** The limit on sorted groups. A selector lifts it, because the message that it wants may be behind any number of groups. */
   #groupsAheadMax = GROUPS_AHEAD_MAX;
   /** Slots that were in flight or waited for their redelivery in the base queue. */
   #dispatched: number[] = [];
@@ -53,7 +53,7 @@ export class GroupSorter {
   sort(hasSelector = false): boolean {
     const { groupKey } = this.#queue.settings;
     const keyOf = groupKey && this.#parts.core.translators.get(groupKey.protocol)?.groupKeyOf;
-    // A connector registers its translator after the broker has opened.
+    // Sort again if the key function has changed. A connector registers its translator only after the broker has opened.
     if (keyOf !== this.#keyOf) this.#groups.isOutdated = true;
     this.#keyOf = keyOf;
     if (hasSelector) this.#groupsAheadMax = Infinity;
@@ -64,7 +64,10 @@ export class GroupSorter {
     return groupKey === undefined || !this.#isBehind;
   }
 
-  /** Whether the base queue has a message that may block one in a group, or precede it. That happens after a restart or a change of settings. */
+  /**
+   * Whether the base queue still has an unsorted message that may block or precede a message in a group. That happens after
+   * a restart or a change of settings.
+   */
   get #isBehind(): boolean {
     const { table } = this.#parts.core.queues;
     const { inFlight, held, front } = this.#queue.base;
@@ -75,7 +78,8 @@ export class GroupSorter {
   }
 
   #dissolve(): void {
-    // A picked message is in no list, and whoever has picked it knows its present member.
+    // Wait until no message is picked. A picked message is in no list, and the code that picked it relies on its staying in
+    // its group.
     if (this.#queue.picked > 0) {
       this.#pause(this.#after(PICKED_RETRY_MS));
       return;
@@ -96,14 +100,17 @@ export class GroupSorter {
         return;
       }
       this.#loaded = undefined;
-      // Its delivery will set a damaged message aside.
+      // A damaged message gets no key. It is set aside when it is delivered.
       const key =
         bytes === undefined ? null : groupKeyIn(core, this.#queue, new MessageView(bytes, core.translators));
       this.#groups.move(slot, this.#groups.byKey.get(key) ?? channels.openKeyedGroup(this.#queue, key));
     }
   }
 
-  /** The next slot to sort, or -1. Messages that were dispatched without a group come first, because they may block theirs. */
+  /**
+   * The next slot to sort, or -1. Messages that were dispatched before they had a group come first, because they may block
+   * their groups.
+   */
   #next(): number {
     const { table } = this.#parts.core.queues;
     const { base, inFlight, delayed, ringSize } = this.#queue;
@@ -154,7 +161,10 @@ export class GroupSorter {
     return this.paused !== undefined;
   }
 
-  /** It then goes on although no consumer may have credit, so that a quiet group behind a flood is found. */
+  /**
+   * Pauses sorting until the promise resolves. Sorting then continues even if no consumer has credit, so that a quiet group
+   * behind a flood of messages is found.
+   */
   #pause(until: Promise<void>): void {
     const { core, serveDirty } = this.#parts;
     this.paused = until.then(() => {

@@ -7,7 +7,10 @@ import { State } from '../state/message-table.js';
 import { stillFinished, type Finished } from '../state/pauses.js';
 import type { PostponedQueues } from './postponed-queues.js';
 
-/** More than a send can add. What has piled up during a pause can take several turns. */
+/**
+ * Expiry checks its time slice only after this many messages, which is more than one send can add. A backlog from a pause
+ * can take several ticks.
+ */
 const UNSLICED_EXPIRIES = 20_000;
 
 /** Whether the queue has messages that may have to leave once its dispatch has finished. */
@@ -30,7 +33,8 @@ export class Leftovers {
   /** Expires before it trims, so that expired messages do not push out live ones. */
   remove(queue: Finished): void {
     if (queue.landed !== undefined && !this.#endLives(queue, queue.landed)) return;
-    // An expiry can let a group go on, or dead-letter into the same queue. The next dispatch trims it then.
+    // Trim only if the dispatch is still finished. An expiry can unblock a group, or dead-letter into the same queue, and
+    // the next dispatch then trims.
     if (queue.grown.size === 0 || stillFinished(queue) === undefined) return;
     const grown = [...queue.grown];
     queue.grown.clear();
@@ -52,12 +56,13 @@ export class Leftovers {
     if (dropsHead(settings)) this.#deadLetters.trim(queue, base);
   }
 
-  /** Expires those of `landed` that are past their TTL. Returns false if it goes on in a later turn. */
+  /** Expires the messages in `landed` that are past their TTL. Returns false if the rest is postponed to a later tick. */
   #endLives(queue: Finished, landed: Set<number>): boolean {
     const store = this.#core.queues;
     const { table } = store;
     const now = this.#core.clock.now();
-    // Dead letters that arrive in this queue meanwhile have not been offered to anyone.
+    // Check only the messages that are in the set now. Dead letters that arrive meanwhile have not been offered to a
+    // consumer yet.
     const { size } = landed;
     let count = 0;
     for (const slot of landed) {
@@ -68,7 +73,8 @@ export class Leftovers {
       if (member?.groupedQueue !== queue) continue;
       const mayEnd = !waitsForFront(table, member, slot) || dropsNewAtOnce(queue);
       if (mayEnd && this.#deadLetters.endLife(member, slot, { now })) continue;
-      // The sweeper left its deadline to this check. The settings may have changed, so set it again.
+      // Set the message's deadline again. The sweeper removed it and left the message to this check, and the settings may
+      // have changed since.
       if (store.deadlines.of(slot) === undefined) store.armLife(queue, slot);
     }
     if (landed.size === 0) queue.landed = undefined;

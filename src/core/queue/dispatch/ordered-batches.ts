@@ -58,8 +58,9 @@ export function acknowledgeInOrder(
 }
 
 /**
- * Sorts leases that were released or have expired. `returned` has the first unacknowledged one of each batch, and those in no batch.
- * `following` has the later messages of these batches, acknowledged or not, which must be delivered again after them.
+ * Splits leases that were released or have expired. `returned` has the first unacknowledged message of each batch, and the
+ * messages that are in no batch. `following` has the later messages of these batches, acknowledged or not, which must be
+ * delivered again after them.
  */
 export function recallBatches(
   store: QueueStore,

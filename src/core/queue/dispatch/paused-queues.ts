@@ -3,7 +3,10 @@ import { hasWaitingReceiver } from '../state/demand.js';
 import type { GroupedQueue } from '../state/grouped-queue.js';
 import { noteFinished, notePause, type Finished, type Stop } from '../state/pauses.js';
 
-/** A pause resumes its queue when it ends. The poll finds those that are overdue, and those for which nobody waits any more. */
+/**
+ * How often paused queues are dispatched again. A pause that ends resumes its queue by itself, so the poll only finds the
+ * pauses that are overdue or that nobody waits for any more.
+ */
 const POLL_MS = 1000;
 
 /** Records why each queue's dispatch has stopped, and makes sure that a paused one runs again. */
@@ -20,7 +23,10 @@ export class PausedQueues {
     this.#serveDirty = serveDirty;
   }
 
-  /** Returns the queue if its limits apply now. The caller pokes the scheduler. */
+  /**
+   * Records why the queue's dispatch has stopped. Returns the queue if its TTL and length limits apply now. The caller must
+   * poke the scheduler.
+   */
   report(queue: GroupedQueue, stop: Stop): Finished | undefined {
     if (stop === 'finished') {
       if (queue.pause !== undefined) this.#queues.delete(queue);

@@ -33,7 +33,8 @@ function stopOf(groupedQueue: GroupedQueue): Stop {
   const { hasGroupKey, base, unsyncedAcks, acksOnTheirWay, reading, members } = groupedQueue;
   if (hasGroupKey && base.ready > 0) return 'sorting';
   if (unsyncedAcks > 0 || (acksOnTheirWay?.size ?? 0) > 0) return 'acknowledging';
-  // A receive that takes no lease frees its groups as soon as it has their messages.
+  // Count a read from disk as a pause, because a receive without a lease unblocks its groups as soon as it has their
+  // messages.
   return reading > 0 && members.size > 1 ? 'loading' : 'finished';
 }
 
@@ -43,7 +44,10 @@ function mostOf(member: Queue, { max, perSubChannelMax }: PickLimits, picked: nu
   return member.isGroup ? Math.min(max, picked + perSubChannelMax) : max;
 }
 
-/** Sorting stops while the ring is full, and its groups may all have turned out to be empty. */
+/**
+ * Returns the next member to serve. If there is none, it sorts more messages and tries again, because sorting stops while
+ * the ring is full, and the ring's groups may all have turned out to be empty.
+ */
 function nextMemberOf(groupedQueue: GroupedQueue): Queue | undefined {
   return (
     groupedQueue.nextMember() ??
@@ -51,7 +55,10 @@ function nextMemberOf(groupedQueue: GroupedQueue): Queue | undefined {
   );
 }
 
-/** For a member whose message did not fit. A large message could otherwise be passed over again and again. */
+/**
+ * Lets a member keep its turn when its message did not fit into the pick. A large message could otherwise be passed over
+ * again and again.
+ */
 function keepTurn(member: Queue): void {
   member.groupedQueue.keepingTurns(() => member.groupedQueue.enroll(member));
 }
@@ -116,7 +123,10 @@ export class Picker {
     return slot === TOO_MANY_EXPIRED ? 'expiring' : stopOf(groupedQueue);
   }
 
-  /** Groups are served in the order of their creation, and an ordered one gives one message at a time. */
+  /**
+   * Picks the messages that a selector wants. Groups are served in the order of their creation, and an ordered group gives
+   * one message at a time.
+   */
   #pickSelected(
     groupedQueue: GroupedQueue,
     { only, max, maxBytes }: PickLimits,
@@ -142,7 +152,10 @@ export class Picker {
     return selection.paused === undefined ? stopOf(groupedQueue) : 'selecting';
   }
 
-  /** Picks from a locked group, whatever it has in flight. It waits only for an earlier message that is being read or is in its back-off. */
+  /**
+   * Picks from a locked group, even if the group has messages in flight. It waits only for an earlier message that is being
+   * read or is in its back-off.
+   */
   pickLocked(group: Queue, { max, maxBytes = Infinity }: Pick<ReceiveRequest, 'max' | 'maxBytes'>): Picked {
     if (group.groupedQueue.paused > 0) return 'rewind';
     if (group.held > 0 || group.ready === 0) return 'finished';
@@ -168,7 +181,10 @@ export class Picker {
     return orderedBatch(slots.slice(start).map((slot) => table.sequence(slot)));
   }
 
-  /** The first deliverable message, or a negative number. It removes those before it. */
+  /**
+   * Returns the slot of the first deliverable message, or a negative number. Expired and over-limit messages before it are
+   * dead-lettered or dropped.
+   */
   #front(queue: Queue, selection?: Selection, isMove = false): number {
     const { table } = this.#core.queues;
     const { retentionMs } = queue.groupedQueue.settings;

@@ -9,10 +9,13 @@ import type { SlotList } from '../state/slot-list.js';
 import type { Selection } from './consumer-rotation.js';
 import { MessageOut } from './delivery.js';
 
-/** A selector's cost grows with a message's size. The selections of a queue ask for time after testing this much together. */
+/**
+ * The selections of a queue check their time slice after testing this many bytes together. It counts bytes because a
+ * selector's cost grows with a message's size.
+ */
 const BYTES_PER_STEP = 2048;
 const MESSAGE_BYTES_MIN = 64;
-/** A selection that is more returned messages behind than this searches its queue from the start. */
+/** If more than this many returned messages wait to be tested, a selection searches its queue from the start instead. */
 const RETURNS_MAX = 1024;
 const READ_RETRY_MS = 1000;
 
@@ -27,11 +30,14 @@ interface Returns {
   /** The highest sequence that any selection has passed. */
   passed: number;
   count: number;
-  /** A ring of the latest. */
+  /** The slots of the latest `RETURNS_MAX` returned messages, as a ring buffer. */
   readonly slots: number[];
 }
 
-/** The last message of a list that a selection has passed over. It wants none before it, except perhaps those that have returned. */
+/**
+ * The last message of a list that a selection has passed over. The selection wants no earlier message, except perhaps those
+ * that have returned since.
+ */
 interface Cursor {
   readonly slot: number;
   readonly sequence: number;
@@ -158,7 +164,8 @@ class Search implements Selection {
     if (cursor === undefined) return list.head;
     const { slot, sequence } = cursor;
     if (this.#listOf(slot) === list && table.sequence(slot) === sequence) return table.next(slot);
-    // That message has left. Its place is usually near one end of the list.
+    // The cursor's message has left the list. Search for its position from both ends, because it is usually near one of
+    // them.
     let fromHead = list.head;
     let fromTail = list.tail;
     while (fromHead >= 0 && table.sequence(fromHead) <= sequence) {
@@ -185,7 +192,7 @@ class Search implements Selection {
       : undefined;
   }
 
-  /** Undefined if the search is paused. */
+  /** Returns whether the selector wants the message, or undefined if the search is paused. */
   #test(slot: number): boolean | undefined {
     if (this.paused !== undefined) return undefined;
     const { core, bodies } = this.#parts;

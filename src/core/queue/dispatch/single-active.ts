@@ -14,7 +14,10 @@ export function admitSingle(queue: GroupedQueue, consumer: ConsumerState): void 
     queue.isHandingOver = true;
 }
 
-/** Elects the active consumer if the last one has left, or is being replaced and has settled all its messages. Returns whether it did. */
+/**
+ * Elects a new active consumer if the current one has left, or is being replaced and has settled all its messages. Returns
+ * whether it held an election.
+ */
 export function electIfDue(queue: GroupedQueue, table: MessageTable): boolean {
   const { active } = queue;
   if (active === undefined) return false;
@@ -35,6 +38,6 @@ function outranks(later: ConsumerState, earlier: ConsumerState): boolean {
 function holdsMessages(queue: GroupedQueue, consumer: ConsumerState, table: MessageTable): boolean {
   const { loading, runs } = consumer.recipient;
   if (loading || runs.length > 0) return true;
-  // The leases that were granted by a former leader have the holder 0.
+  // Also count the leases with holder 0. A former leader granted those, so they may be this consumer's.
   return queue.inFlight.some((slot) => table.holder(slot) === consumer.holder || table.holder(slot) === 0);
 }

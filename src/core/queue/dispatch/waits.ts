@@ -9,7 +9,7 @@ import type { Delivery, ReceiveRequest } from '../../queue-types.js';
 export interface Waiter {
   readonly only: ChannelName | undefined;
   readonly request: ReceiveRequest;
-  /** Marks its leases. See `Receivers`. */
+  /** The number that marks this receive's leases in the message table. See `Receivers`. */
   readonly holder: number;
   readonly resolve: (deliveries: readonly Delivery[]) => void;
   readonly reject: (error: BrokerError) => void;
@@ -18,7 +18,7 @@ export interface Waiter {
   /** Its node in the queue's list of waiters, while it is listed. */
   link: Link<Waiter> | undefined;
   cancelled: boolean;
-  /** The memory account allows its connection no more for now. */
+  /** The receive's connection has used up its allowance in the memory account, and gets no messages for now. */
   waitsForMemory: boolean;
   readonly abort: () => void;
 }
@@ -31,7 +31,10 @@ export interface WaitContext extends Timing {
 /** Keeps waiting receives in order until each is served, times out or is aborted. */
 export class Waits {
   readonly #core: WaitContext;
-  /** Waits are on real time, so that a long poll gets what a jump of the clock makes due. */
+  /**
+   * Times the waits on the real clock. When the test clock jumps, a long poll then gets the messages that became due,
+   * instead of timing out.
+   */
   readonly #timing: Timing;
   /** Waiters across all queues. */
   #count = 0;

@@ -30,7 +30,7 @@ export class Acceptance implements SendResult {
     this.dedupId = dedupId;
   }
 
-  /** Notes the record with which it has been stored. */
+  /** Copies the sequence and the times from the record with which the message was stored. */
   accept({ sequence, enqueuedAt, expiresAt, delayedTo }: EnqueueRecord): void {
     this.sequence = sequence;
     this.enqueuedAt = enqueuedAt;

@@ -18,7 +18,7 @@ export class AcksAlong implements SourceAlong {
   readonly #tokens: readonly LeaseToken[];
   /** These messages cannot be redelivered until the outcome of the entry is known. */
   readonly #leaving = new Map<number, EarlyDelivery>();
-  /** By slot. Only acks that must be valid have any. */
+  /** The reports for message events, by slot. They are collected only when the acks must be valid. */
   #reports: Map<number, SettleReport> | undefined;
   #hasBegun = false;
 
@@ -29,7 +29,8 @@ export class AcksAlong implements SourceAlong {
     this.isReportedLast = transfer !== undefined;
     if (transfer === undefined && needsValidAcks !== true) return;
     const { byName, table, early } = core.queues;
-    // After a crash, a delivery and its repetition can have the same token, and only one of them may count.
+    // Refuse a token that occurs twice. After a crash, a delivery and its redelivery can have the same token, and only one
+    // of them may count.
     const seen = new Set<number>();
     const isTaken = (slot: number): boolean =>
       transfer === undefined ? early.isLeaving(slot) || seen.has(slot) : early.at(slot) !== undefined;
@@ -57,7 +58,8 @@ export class AcksAlong implements SourceAlong {
       const groupedQueue = byName.get(token.channel)?.groupedQueue;
       const slot = groupedQueue?.inFlight.get(token.sequence);
       if (groupedQueue === undefined || slot === undefined || table.count(slot) !== token.attempt) continue;
-      // After a crash a token may become valid again, but the entry being written does not include it.
+      // Skip a token that was not valid when the entry was written. After a crash a token may become valid again, but the
+      // entry does not include it.
       if (this.#hasBegun && !this.#leaving.has(slot)) continue;
       const slots = owned.get(groupedQueue);
       if (slots === undefined) owned.set(groupedQueue, new Set([slot]));

@@ -27,9 +27,9 @@ export class Admission implements StoredState {
   readonly #channels: Channels;
   /** Set when a stop begins to close connections. Definitions no longer change. */
   stopping = false;
-  /** Set when they have closed. Messages are refused too. */
+  /** Set when the connections have closed. New messages are then refused too. */
   draining = false;
-  /** Set during a memory alarm. */
+  /** The size to which the registry may grow during the current memory alarm. Undefined outside an alarm. */
   #otherBytesMax: number | undefined;
   /** Memory held outside the queues, by the registry. */
   otherBytes: () => number = () => 0;
@@ -54,7 +54,7 @@ export class Admission implements StoredState {
       if (!queue.isGroup) yield describeQueue(queue.groupedQueue);
   }
 
-  /** See `Broker.memoryRefusal`. A queue at its length limit cannot grow, so it is no reason. */
+  /** See `Broker.memoryRefusal`. A queue at its length limit cannot grow, so it never causes a refusal. */
   durableRefusal(messages: readonly OutgoingMessage[]): string | undefined {
     const { memory, limits } = this.#core;
     const shareBytes = storedShareBytes(memory.storedBytes, limits.memoryBytesMax);
@@ -113,8 +113,8 @@ export class Admission implements StoredState {
   }
 
   /**
-   * Makes the checks that concern a batch as a whole, and returns what makes the others. `source` is the queue from which the batch removes
-   * messages. Throws `limit`, `unavailable` and `draining`.
+   * Makes the checks that concern a batch as a whole, and returns the `AdmittedBatch` that makes the checks for each target.
+   * `source` is the queue from which the batch removes messages. Throws `limit`, `unavailable` and `draining`.
    */
   admit(form: Form, size: BatchSize, targets: Targets, source: ChannelName | undefined): AdmittedBatch {
     const { limits, storageQuotas } = this.#core;
@@ -142,13 +142,19 @@ export class Admission implements StoredState {
     return this.admit(form, NO_CONTENT, NO_TARGETS, undefined);
   }
 
-  /** The quota's part of `admit`, for a caller that keeps a refused message and names no source. */
+  /**
+   * Makes only the quota check of `admit`, and returns its refusal. It is for a caller that keeps a refused message and
+   * names no source.
+   */
   quotaRefusal(form: Form, targets: Targets): BrokerError | undefined {
     const { storageQuotas } = this.#core;
     return storageQuotas && QuotaCheck.of(storageQuotas, form, targets, undefined)?.refusalOf(targets);
   }
 
-  /** The end of a deletion of one of these targets, if the form waits for that. The caller then begins again, because anything may have changed. */
+  /**
+   * If one of these targets is being deleted and the form waits for that, returns a promise for the end of the deletion. The
+   * caller must then start over, because anything may have changed.
+   */
   deletionToAwait(form: Form, targets: Targets | undefined): Promise<void> | undefined {
     return form.deletion === 'applies' ? this.#channels.deletionOf(targets) : undefined;
   }

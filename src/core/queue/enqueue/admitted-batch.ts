@@ -15,7 +15,7 @@ import type { QuotaCheck } from './quota-check.js';
 import { refusalOfOne, SendTargets } from './send-targets.js';
 import { shortCopy } from '../../ports/setbacks.js';
 
-/** Where a message is stored next: in its target, or with an `address` in the outbox for that. */
+/** Where a message is stored next. `queue` is its target or, if there is an `address`, the outbox that leads to its target. */
 export interface Destination {
   readonly queue: Queue;
   readonly address: Address | undefined;
@@ -40,9 +40,9 @@ export class AdmittedBatch {
   readonly #channels: Channels;
   readonly #source: ChannelName | undefined;
   readonly #quotas: QuotaCheck | undefined;
-  /** The node's stored state when the batch began. */
+  /** The memory that the node's stored state took when the batch began. */
   readonly #storedBytes: number;
-  /** Its queues, if memory is short. */
+  /** The queues that this batch has reached, tracked only while memory is short. */
   #holders: SendTargets | undefined;
   #rooms: Rooms | undefined;
 
@@ -69,21 +69,30 @@ export class AdmittedBatch {
     return { queue: address?.outbox ?? this.queueFor(channel), address };
   }
 
-  /** Throws `unavailable` if the caller has not waited for `Admission.deletionToAwait`, so the message is not deleted with its target. */
+  /**
+   * Throws `unavailable` if the channel is being deleted, so that the message is not deleted with its target. A caller
+   * avoids this by waiting for `Admission.deletionToAwait`.
+   */
   requireNoDeletion(channel: ChannelName): void {
     if (this.form.deletion !== 'applies' || this.#channels.beingDeleted.size === 0) return;
     if (this.#channels.deletionOf([{ channel }]) !== undefined)
       throw new BrokerError('unavailable', `Channel '${channel}' is being deleted`);
   }
 
-  /** The refusal of one message, if the form lets the rest of the batch go on. `admit` has checked the targets of other forms. */
+  /**
+   * Returns the quota's refusal of one message, if the form checks quotas for each message. For other forms, `admit` has
+   * already checked all targets.
+   */
   ownQuotaRefusal(channel: ChannelName): BrokerError | undefined {
     return this.#quotas !== undefined && hasQuotaPerMessage(this.form)
       ? this.#quotas.refusalOf([{ channel }])
       : undefined;
   }
 
-  /** For a target whose refusal fails the whole batch, such as a log or one of its subscribers. */
+  /**
+   * Throws if a quota refuses this target. Use it where a refusal fails the whole batch, as for a log or one of its
+   * subscribers.
+   */
   requireQuota(channel: ChannelName): void {
     const refusal = this.#quotas?.refusalOf([{ channel }]);
     if (refusal !== undefined) throw refusal;
@@ -99,7 +108,8 @@ export class AdmittedBatch {
     const { durable } = queue.settings;
     if (largeHolder === 'transient-only')
       return durable ? undefined : refusalOfOne(memory, describeQueue(queue), shareBytes);
-    // A source that is the larger holder is still emptied onto the disk.
+    // Allow a durable target to be as large as the source, so that a source which holds more memory can still be emptied
+    // onto the disk.
     const sourceBytes = largeHolder === 'unless-source-is-larger' && durable ? this.#sourceBytes() : 0;
     this.#holders ??= new SendTargets(memory);
     return this.#holders.add(queue, describeQueue(queue), Math.max(shareBytes, sourceBytes));

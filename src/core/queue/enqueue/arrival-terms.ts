@@ -24,11 +24,14 @@ export type ArrivalRequest = Pick<OutgoingMessage, 'policy' | 'priority'>;
 export interface KeptTimes {
   /** 0 = none. */
   readonly expiresAt?: number | undefined;
-  /** Only a dead letter keeps it, which has no delivery limit of its own. */
+  /**
+   * The time of the first delivery. Only a dead letter keeps it. It is stored in place of `maxReceiveQueue`, because a dead
+   * letter has no delivery limit of its own.
+   */
   readonly firstReceivedAt?: number | undefined;
 }
 
-/** By level. Most messages have nothing else, and then need no object of their own. */
+/** Shared terms for each priority level. Most messages have no delay, expiry or limit, and then need no object of their own. */
 const LEVEL_ONLY: readonly ArrivalTerms[] = Array.from({ length: 256 }, (_, priority) => ({
   delayedTo: 0,
   expiresAt: 0,

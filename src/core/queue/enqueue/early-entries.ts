@@ -12,7 +12,10 @@ import type { GroupedQueue } from '../state/grouped-queue.js';
 import { setExtras } from './enqueue-record.js';
 import type { Acceptance } from './acceptance.js';
 
-/** The entry travels beside its message, and stays on the consumer's node for a moment, so a larger one is stored first. */
+/**
+ * The largest entry that is dispatched early in a cluster, because a copy travels with the message and stays on the
+ * consumer's node for a moment. A larger entry is stored first.
+ */
 export const EARLY_ENTRY_BYTES_MAX = 64 * 1024;
 /** How many sequences a queue reserves at a time. */
 const RESERVED_SEQUENCES = 65_536;
@@ -29,8 +32,9 @@ export function isRestorable(
 }
 
 /**
- * Whether no later leader can give this message's sequence to another message, which a node that has missed the change of leader could then
- * acknowledge. If one can, the open entry reserves more sequences. No message is dispatched early while this one is pending.
+ * Returns whether the message's sequence is reserved in the journal, which early dispatch requires. Otherwise a later leader
+ * could give the sequence to another message, which a node that missed the change of leader could then acknowledge. If it is
+ * not reserved, this adds a new reservation to the open entry. No message is dispatched early while that entry is pending.
  */
 export function checkReservation({ pipeline }: CoreContext, { queue, sequence }: Acceptance): boolean {
   const { groupedQueue } = queue;
@@ -49,8 +53,8 @@ export function checkReservation({ pipeline }: CoreContext, { queue, sequence }:
 }
 
 /**
- * Writes an entry of a former leader, unless the journal has its call. Returns the slot of its message, which is picked. If the queue has been
- * deleted since, only the call's result is written.
+ * Writes an entry of a former leader again, unless the journal already has its call. Returns the slot of its message, in the
+ * state `picked`. If the queue has been deleted since, only the call's result is written.
  */
 export function restoreEntry(
   core: CoreContext,
@@ -70,7 +74,7 @@ export function restoreEntry(
   if (outcome === undefined || outcome.stored !== undefined) return undefined;
   outcome.stored = stored;
   const queue = store.byName.get(name);
-  // The journal may have the message although it has forgotten the calls of its publisher's node.
+  // Also check for the message itself. The journal may have it, even after forgetting the calls of its publisher's node.
   const isWanted = queue?.id === enqueued.queue && !hasMessage(queue.groupedQueue, enqueued.sequence);
   pipeline.main.begin(bytes.length);
   if (isWanted) pipeline.main.bytes(bytes.subarray(0, offset + length));

@@ -102,14 +102,14 @@ export class Enqueuer {
     return done;
   }
 
-  /** What the send removes. Throws `lease-lost`. */
+  /** Returns what the send removes: the acknowledged messages, or a transfer's log positions. Throws `lease-lost`. */
   #sourceOf(options: SendDetails): SourceAlong | undefined {
     const { acks, transfer } = options;
     if (acks !== undefined && acks.length > 0) return new AcksAlong(this.#core, acks, options);
     return transfer && this.logsAlong?.positions(transfer.positions);
   }
 
-  /** The events of a send are a batch of their own, which no quota refuses in part. */
+  /** Admits the log events of a send as a batch of their own. If a quota refuses any event, the whole send fails. */
   #admitEvents({ append, acks }: SendDetails, form: Form): AdmittedBatch | undefined {
     if (append === undefined || append.length === 0) return undefined;
     const admitted = this.#admission.admit(form, sizeOf(append), append, acks?.[0]?.channel);
@@ -151,7 +151,7 @@ export class Enqueuer {
   #appendEarly(execution: Execution, early: readonly Acceptance[], { call }: SendDetails): void {
     const { pipeline, queues, calls } = this.#core;
     const synced = execution.needsSync;
-    // An early delivery must not be reported before its message.
+    // Report the send now, so that the event for an early delivery does not come before the event for its message.
     execution.onDurable?.();
     execution.onDurable = undefined;
     calls.record(pipeline.main, call, execution.outcomes);
@@ -253,13 +253,14 @@ export class Enqueuer {
         if (known !== undefined) followsPending = true;
         outcomes[i] = known === undefined ? new Acceptance(last, message) : duplicateOf(known);
       } catch (caught) {
-        // The whole send fails, so that no topic confirms a message that one of its queues lacks.
+        // Fail the whole send when memory is short, so that no topic confirms a message that one of its queues lacks.
         if (memoryRefusal !== undefined && !refusesAsIfFull)
           throw new BrokerError('unavailable', memoryRefusal, NOT_ADMITTED);
         const refused = BrokerError.from(caught);
         if (form.room === 'lossless' && (refused.kind === 'limit' || refused.errorCode === 'no-room'))
           throw refused;
-        // A topic goes on without a subscriber's full queue. For a route's, it must refuse the publish, as it does during an alarm.
+        // Fail the whole send if a route's queue is full, as during an alarm. A topic goes on without an ordinary
+        // subscriber's full queue, but must refuse a publish that a route would miss.
         if (refused.kind === 'limit' && isInternalSubscriptionName(message.channel))
           throw new BrokerError(
             'unavailable',
@@ -272,11 +273,12 @@ export class Enqueuer {
     return followsPending;
   }
 
-  /** Stores the accepted messages. The execution's outcomes are theirs. */
+  /** Stores the accepted messages. `execution.outcomes` must hold their outcomes, in the same order. */
   storeAll(messages: readonly OutgoingMessage[], execution: Execution, now: number): void {
     const { outcomes } = execution;
     const { outboxPort } = this.#channels;
-    // The last messages with content of their own, in the journal and in memory.
+    // The indexes of the last message that stored its own content in the journal, and of the last that kept it in memory.
+    // Later messages may share that content.
     let stored = -1;
     let kept = -1;
     for (let i = 0; i < outcomes.length; i++) {
@@ -325,7 +327,7 @@ function refuseAllForOne(outcomes: SendOutcome[]): void {
   for (let i = 0; i < outcomes.length; i++) if (outcomes[i]?.ok === true) outcomes[i] = refusal;
 }
 
-/** A worker's move whose queues have all been deleted. The worker routes it again. */
+/** Whether this is a worker's move whose target queues have all been deleted. The worker then routes the message again. */
 function hasNoTarget(outcomes: readonly SendOutcome[], { onlyAsLeader, append = [] }: SendDetails): boolean {
   return (
     onlyAsLeader === true &&

@@ -19,7 +19,10 @@ const QUEUE_GONE = new BrokerError('not-found', 'The queue was deleted');
 /** Estimated bytes that an entry needs for each record, besides the content. */
 const RECORD_BYTES = 128;
 
-/** Every way to remove a message in one place and store it in another begins here, and so does a send. */
+/**
+ * Creates an `Execution` for each plan. Every send uses it, and so does every operation that removes a message in one place
+ * and stores it in another.
+ */
 export class Executor {
   readonly #core: CoreContext;
   readonly #writer: EnqueueWriter;
@@ -43,13 +46,13 @@ export class Execution implements PendingOperation {
   readonly outcomes: SendOutcome[];
   /** Called when the entry is durable, before its messages are in their queues. */
   onDurable: (() => void) | undefined;
-  /** Called when they are in their queues, before any is dispatched. */
+  /** Called when the messages are in their queues, before any is dispatched. */
   onEnqueued: ((outcomes: readonly SendOutcome[]) => void) | undefined;
   /** Called when the write has failed, and has been undone. */
   onLost: ((error: BrokerError) => void) | undefined;
   /** False while nothing needs a journal entry. */
   isWritten = false;
-  /** False while a crash may lose all that the entry has. */
+  /** Whether the entry must be synced. False while it holds only what a crash is allowed to lose, such as transient messages. */
   needsSync = false;
   readonly #core: CoreContext;
   readonly #writer: EnqueueWriter;
@@ -90,7 +93,10 @@ export class Execution implements PendingOperation {
     this.#core.pipeline.main.begin(this.#plan.bytes + moreBytes + (this.size + 1) * RECORD_BYTES);
   }
 
-  /** Throws if the events are rejected. Call `undo` then, unless they came first. */
+  /**
+   * Writes log events into the entry. Throws if they are rejected, and the caller must then call `undo`, unless nothing else
+   * was added before them.
+   */
   addEvents(events: EventsAlong): void {
     this.#open(events.bytes);
     this.needsSync = true;
@@ -108,7 +114,10 @@ export class Execution implements PendingOperation {
     source.write(this.#core.pipeline.main);
   }
 
-  /** Stores one of the plan's outcomes. With `original`, it shares the content of that earlier message, whose queue is as durable as its own. */
+  /**
+   * Stores the message of one of the plan's outcomes. With `original`, it shares the content of that earlier message. The
+   * two messages' queues must be both durable or both transient.
+   */
   store(
     arrival: Acceptance,
     enqueued: EnqueueRecord,
@@ -144,15 +153,16 @@ export class Execution implements PendingOperation {
     this.#core.queues.dedupIds.remember(queue.groupedQueue, dedupId, entry);
   }
 
-  /** For a message that has just been stored. See `addEarlierDeliveries`. */
+  /** Records the earlier deliveries of a message that has just been stored. See `addEarlierDeliveries`. */
   addDeliveries({ queue, slot }: Acceptance, count: number, isCounted: boolean): void {
     const { queues, pipeline } = this.#core;
     addEarlierDeliveries(queues.table, pipeline.main, { queue, slot, count }, isCounted);
   }
 
   /**
-   * In place of `store` and `finish`, for a plan without a source whose one message goes from a durable queue to another. A record in the
-   * deferred batch moves it at once, without its body. If that write fails, the move stands in memory, and `onDoubt` is called.
+   * Moves one message from a durable queue to another, with a record in the deferred batch that does not repeat its body.
+   * Use it in place of `store` and `finish`, for a plan without a source. The move takes effect at once. If the write fails,
+   * the move stands in memory, and `onDoubt` is called.
    */
   transfer(
     from: Picked,
@@ -189,7 +199,10 @@ export class Execution implements PendingOperation {
     if (this.isWritten) this.place(calls.append(call, result, this, this.needsSync));
   }
 
-  /** Appends the entry, which may have the only copy of its messages. Returns its position. */
+  /**
+   * Appends the entry so that it is written again until it is durable, because it may hold the only copy of its messages.
+   * Returns its position.
+   */
   #appendKept(source: ImmediateSource): number {
     const { pipeline, queues } = this.#core;
     const { slots, size } = this;
@@ -257,13 +270,16 @@ export class Execution implements PendingOperation {
     this.answer();
   }
 
-  /** Fails the caller's promise. The messages may still be stored, but what waits for that must check whether it can go on. */
+  /**
+   * Rejects the caller's promise, although the messages may still be stored. Operations that wait for them to be durable are
+   * woken, and must check whether they can go on.
+   */
   refuse(error: BrokerError): void {
     for (const outcome of this.outcomes) if (outcome instanceof Acceptance) outcome.early?.end();
     this.#done?.reject(error);
   }
 
-  /** In place of `finish`, or after it has thrown. */
+  /** Discards everything that was added. Call it in place of `finish`, or after `finish` has thrown. */
   undo(error: BrokerError): void {
     const { main } = this.#core.pipeline;
     if (main.open) main.abandon();
@@ -272,13 +288,13 @@ export class Execution implements PendingOperation {
     this.lose(error);
   }
 
-  /** The write has failed. The messages are discarded, and the source keeps its own. */
+  /** Handles a failed write: the new messages are discarded, and the source keeps its messages. */
   lose(error: BrokerError): void {
     const { queues } = this.#core;
     for (const outcome of this.outcomes.toReversed()) {
       if (!(outcome instanceof Acceptance)) continue;
       const { queue, slot, dedupId, sequence } = outcome;
-      // The slot's own sequence may have been changed by a rewind.
+      // Use the outcome's sequence, because a rewind may have changed the sequence in the slot.
       if (dedupId !== undefined) queues.dedupIds.forget(queue.groupedQueue, dedupId, sequence);
       abandonArrival(this.#core, queue, slot);
     }

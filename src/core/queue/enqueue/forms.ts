@@ -9,7 +9,10 @@ interface Exceptions {
   readonly stopping: 'skip';
   /** The limits on a message's size, and on a batch's size and length. */
   readonly size: 'skip';
-  /** The disk and memory alarms. `while-room`: it passes until their reserve is used up. `own-check`: see `RewindMemory`. */
+  /**
+   * Refuses messages during a disk or memory alarm. `while-room`: only once the reserve beyond the alarm is used up.
+   * `own-check`: see `RewindMemory`.
+   */
   readonly alarm: 'skip' | 'while-room' | 'own-check';
   /** A large batch is refused while the journal is slow, so that small ones still pass. */
   readonly flood: 'skip';
@@ -19,18 +22,21 @@ interface Exceptions {
    */
   readonly largeHolder: 'skip' | 'transient-only' | 'unless-source-is-larger';
   /**
-   * A storage quota that is used up refuses the whole batch. `up-to-twice`: a quota that counts the source, or any if no source is named,
-   * refuses only from twice its limit. `multiplied`: only from there, and only a message that gets several copies.
+   * A storage quota that is used up refuses the whole batch. `up-to-twice`: a quota that also counts the source refuses only
+   * at twice its limit, and so does every quota if no source is named. `multiplied`: the same, but only for a message that
+   * gets several copies.
    */
   readonly quota: 'skip' | 'per-message' | 'up-to-twice' | 'per-message-up-to-twice' | 'multiplied';
   /**
-   * A queue at its length limit applies its overflow rule. One that drops its oldest does so after the arrival, also with `skip`.
-   * `lossless`: the message is refused instead of that. `without-held`: the queue's own held dead letters do not count.
+   * A queue at its length limit applies its overflow rule. A queue that drops its oldest messages does so after the arrival,
+   * even with `skip`. `lossless`: the new message is refused instead of dropping any. `without-held`: the queue's own held
+   * dead letters do not count.
    */
   readonly room: 'skip' | 'lossless' | 'without-held';
   /**
-   * The same for a queue in another partition, which is asked when the source has been removed already. `on-arrival`: nobody waits for its
-   * answer. It drops or passes on a dead letter, and takes a confirmed send beyond its limit unless it can dead-letter that.
+   * Like `room`, for a queue in another partition, which is asked only after the source has been removed. `on-arrival`:
+   * nobody waits for its answer. A full queue then drops or passes on a dead letter. It dead-letters a confirmed send if it
+   * can, and otherwise takes it beyond its limit.
    */
   readonly remoteRoom: 'skip' | 'on-arrival';
   /** `room` and `remoteRoom` also hold for the queues to which a log fans out. The log goes on without those that refuse. */
@@ -137,7 +143,7 @@ export const FORM_RULES = {
   /** A send whose sender removes the source afterwards, and does not name it. */
   shovel: { ...SEND_WITH_ACKS, largeHolder: MAY_WAIT, deletion: SEND.deletion },
   'queue-transfer': { ...SEND_WITH_ACKS, ...TRANSFER, largeHolder: MAY_WAIT },
-  /** It frees nothing, because the log keeps its events. */
+  /** A transfer out of a log. It frees no space, because the log keeps its events. */
   'log-transfer': { ...SEND, ...TRANSFER, largeHolder: MAY_WAIT },
   /** A commit that settles deliveries. */
   commit: { ...SEND_WITH_ACKS, remoteRoom: WHOLE },
@@ -145,13 +151,13 @@ export const FORM_RULES = {
   /** The settlement `move`. */
   move: MOVE,
   take: { ...MOVE, room: instead('skip', 'An operator has chosen the message and its target.') },
-  /** To a channel. */
+  /** A dead letter whose target is a channel. */
   'dead-letter': {
     ...MOVE,
     room: NO_SENDER,
     missingTarget: instead('create', 'The message would otherwise be dropped.'),
   },
-  /** To a channel that is never created; see `DeadLetterSettings.inOrder`. */
+  /** A dead letter whose target channel is not created if it is missing. See `DeadLetterSettings.inOrder`. */
   redrive: { ...MOVE, room: NO_SENDER },
   'routed-dead-letter': ROUTED_DEAD_LETTER,
   /** See `DeadLetterSettings.atLeastOnce`. */
@@ -179,7 +185,10 @@ export const FORM_RULES = {
     room: instead('skip', 'It replaces the whole content of the queue.'),
     deletion: instead('skip', 'The log keeps its events.'),
   },
-  /** A batch from another partition's outbox, where a refused one waits. The form of its first admission decides about room. */
+  /**
+   * A batch that arrives from another partition's outbox, where it waits if it is refused. Whether a full queue may refuse a
+   * message was decided by the form of its first admission.
+   */
   intake: {
     ...MOVE,
     stopping: 'applies',

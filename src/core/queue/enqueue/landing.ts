@@ -7,13 +7,16 @@ interface OriginRules {
   readonly isSent: boolean;
   /** Whether it counts as a drop if its queue is deleted before it arrives. */
   readonly isDropped: boolean;
-  /** Whether its content is in the journal even if its queue is not durable, because no check of the memory has admitted it. */
+  /**
+   * Whether the message's content goes into the journal even if its queue is not durable. It must not stay in memory,
+   * because it has passed no check of the memory limit.
+   */
   readonly staysInJournal: boolean;
 }
 
 /** Where a message comes from. */
 export const ORIGINS = {
-  /** Its sender is told if the queue is deleted. */
+  /** A client's send. Its sender is told if the queue is deleted. */
   sender: { isSent: true, isDropped: false, staysInJournal: false },
   /** A log's fan-out, or another partition's outbox. */
   relay: { isSent: true, isDropped: true, staysInJournal: false },
@@ -42,7 +45,7 @@ export function landArrival(core: CoreContext, queue: Queue, slot: number, origi
 
 /** Discards a message whose write has failed. */
 export function abandonArrival({ queues }: CoreContext, queue: Queue, slot: number): void {
-  // Its entry may have held a reservation.
+  // Forget the queue's reserved sequences, because the failed entry may have held their reservation.
   queue.groupedQueue.reservedBelow = 0;
   queues.abandon(queue, slot);
   queues.dropIfEmpty(queue);

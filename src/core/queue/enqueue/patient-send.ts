@@ -13,7 +13,7 @@ export function mayBePatient(all: readonly Acceptance[], early: readonly Accepta
   if (early.length < all.length) return false;
   let patient = true;
   for (const { queue, dedupId } of early) {
-    // The answer to a duplicate assumes that the original's entry is synced.
+    // Always sync a message with a dedup id, because the answer to a duplicate assumes that the original's entry is synced.
     if (dedupId !== undefined) patient = false;
     if (queue.groupedQueue.syncsAtOnce === 0) continue;
     queue.groupedQueue.syncsAtOnce--;
@@ -45,7 +45,10 @@ export class PatientSend implements EarlySender {
     this.#unacknowledged = messages.length;
   }
 
-  /** For a cluster's journal, which holds an unsynced entry for longer than a sender should wait. Call it before `dispatched`. */
+  /**
+   * Forces the sync after `CLUSTER_PATIENCE_MS`, because a cluster's journal holds an unsynced entry for longer than a
+   * sender should wait. Call it before `dispatched`.
+   */
   limitWait(clock: Clock): void {
     this.#timer = realTime(clock).after(CLUSTER_PATIENCE_MS, () => {
       this.#hasTimedOut = true;

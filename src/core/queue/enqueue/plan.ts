@@ -23,7 +23,7 @@ export interface SourceAlong {
   readonly takesEffect: 'when-durable';
   /** Whether it needs a journal entry. */
   readonly durable: boolean;
-  /** Its message events link to the stored messages, so they come after those of the messages. */
+  /** Whether the source's message events come after those of the stored messages, because they link to those messages. */
   readonly isReportedLast: boolean;
   write(w: EntryWriter): void;
   /** Called when the entry is about to be appended. */
@@ -58,7 +58,10 @@ export interface LogsAlong {
 
 /** What one journal entry stores and removes. See `Execution`. */
 export interface Plan {
-  /** Each `Acceptance` among them is stored. If its queue is deleted before it arrives, a refusal takes its place. */
+  /**
+   * The outcome of each message. Each `Acceptance` is stored, and is replaced by a refusal if its queue is deleted before
+   * the message arrives.
+   */
   readonly outcomes: SendOutcome[];
   readonly source: SourceAlong | ImmediateSource | undefined;
   /** The estimated size of the content. */

@@ -4,7 +4,10 @@ import { amended, FORMS, type Form } from './forms.js';
 /** The options of a send that remain when its form has been chosen. */
 export type SendDetails = Omit<SendOptions, 'createMissing' | 'isMove' | 'isShared' | 'quotas'>;
 
-/** Translates the released options of `Broker.send`. No other code of the core reads those that `SendDetails` lacks. */
+/**
+ * Translates the released options of `Broker.send` into a form. The options that `SendDetails` omits are read nowhere else
+ * in the core.
+ */
 export function formOfSend(options: SendOptions): Form {
   const hasAcks = (options.acks?.length ?? 0) > 0;
   const isMove = options.isMove ?? hasAcks;

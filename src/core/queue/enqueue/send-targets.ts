@@ -4,8 +4,8 @@ import type { GroupedQueue } from '../state/grouped-queue.js';
 export const LOW_MEMORY = 'memory is nearly full (see STORE_MEMORY_MAX_BYTES)';
 
 /**
- * The queues that one send reaches while memory is short. Those with a backlog count as one holder. Otherwise a topic with a thousand
- * absent subscribers would fill the memory before any of them is large.
+ * Adds up the queues that one send reaches while memory is short. Those with a backlog count together as one holder of
+ * memory. Otherwise a topic with a thousand absent subscribers would fill the memory before any of their queues is large.
  */
 export class SendTargets {
   readonly #memory: MemoryAccount;

@@ -180,7 +180,8 @@ class Inspector {
     const wait = this.#queueWaits.get(member) ?? queueWaitOf(this.#core, member, this.#leases);
     this.#queueWaits.set(member, wait);
     const needsLock = this.#view.needsGroupLock === true && member !== this.#queue.base;
-    // The queue's pollers hold other groups, so they say nothing about this one.
+    // A group that needs a lock is reported as having no consumer. The queue's pollers hold the locks of other groups, so
+    // they say nothing about this group.
     if (!needsLock || !['in-line', 'not-polled', 'no-consumer'].includes(wait.code)) return wait;
     return {
       code: 'no-consumer',

@@ -62,7 +62,8 @@ export class LiveQueueSample implements QueueSample {
     this.hasReceivers = queue.consumers.length + queue.waiters.size + lockUsers > 0;
     this.lastReceiveAt = queue.lastReceiveAt;
     if (this.inFlight + (queue.locks?.held.size ?? 0) === 0) {
-      // A message that crashes its consumer spends most of its time waiting for the next one.
+      // Look at the first ready message too. A message that crashes its consumer spends most of its time waiting for the
+      // next consumer.
       const { head = -1 } = queue.base.lists.find((list) => list.head >= 0) ?? {};
       if (head >= 0 && core.queues.table.count(head) > 0)
         this.mostDelivered = this.#mostDeliveredAmong([head]);
@@ -130,7 +131,10 @@ export class LiveQueueSample implements QueueSample {
     }));
   }
 
-  /** Of equals it takes the oldest, because the later messages of an ordered batch come back with that one. */
+  /**
+   * The message with the most deliveries, apart from postponed messages. In a tie the oldest wins, because the later
+   * messages of an ordered batch are requeued with the oldest.
+   */
   #mostDeliveredAmong(slots: readonly number[]): SampledMessage | undefined {
     const { table } = this.#core.queues;
     let most = -1;
@@ -190,7 +194,10 @@ export class LiveQueueSample implements QueueSample {
     return this.#queue.locks !== undefined && queues.queueOf(slot).lock !== undefined;
   }
 
-  /** A sender's own delay ends before the first delivery. */
+  /**
+   * Whether the message was requeued with a delay. Such a delay ends after the first delivery, whereas a sender's delay ends
+   * before it.
+   */
   #wasPostponed(slot: number): boolean {
     const { table } = this.#core.queues;
     const delayedTo = table.extras.size > 0 ? (table.extras.get(slot)?.delayedTo ?? 0) : 0;

@@ -11,9 +11,9 @@ import type { Waiting } from './lock-waits.js';
 /** The locks of one queue. They live in memory only. */
 export class QueueLocks {
   readonly held = new Set<HeldLock>();
-  /** Those who wait for the next free group, oldest first. */
+  /** The `acquire` calls that wait for the next free group, oldest first. */
   readonly acquirers = new LinkedList<Waiting<AcquireRequest, AcquiredLock | undefined>>();
-  /** The locks whose waiting receives may find a message now, so that a dispatch looks at no others. */
+  /** The locks whose waiting receives may find a message now. A dispatch checks only these locks. */
   readonly woken = new Set<HeldLock>();
   /** The locks that their holders have not used since the broker was emptied. */
   readonly unused = new Set<HeldLock>();

@@ -24,7 +24,10 @@ interface Parts {
   readonly serveDirty: () => void;
 }
 
-/** A receiver that releases its lock gives back what it holds, and has not failed. */
+/**
+ * How the leases under a released lock end. The receiver returns its messages and has not failed, so the deliveries do not
+ * count.
+ */
 const RELEASED: LeaseEnd = { cause: 'returned', counting: 'only-failures' };
 
 /** Grants and ends the locks on message groups. See `GroupLocks`. */
@@ -61,8 +64,8 @@ export class LockService {
   }
 
   /**
-   * Grants a former leader's lock again, unless its group is gone or locked. A node claims a lock that is overdue if a call on it may be
-   * waiting. Such a lock yields to a later one.
+   * Grants a former leader's lock again, unless its group is gone or locked. A node also claims an overdue lock if a call on
+   * it may be waiting. Such an overdue lock is replaced by a claimed lock that ends later.
    */
   restore({ queue, group: name, id, endsAt, consumer, connection }: ReclaimedLock): void {
     const { queues, clock } = this.#core;
@@ -99,7 +102,8 @@ export class LockService {
     }
     const wasOverdue = held.endsAt <= clock.now();
     noteRenewed(held.group.groupedQueue, held.leases.values());
-    // During a jump of the clock, a renewal must not decide by its timing whether the lock outlasts the jump.
+    // During a jump of the test clock, count the renewal from the jump's end if the lock already outlasts the jump.
+    // Otherwise the timing of the call would decide whether the lock survives it.
     this.#endAt(held, (held.endsAt > afterJump(clock) ? afterJump(clock) : clock.now()) + lockMs);
     if (wasOverdue) {
       held.wake();
@@ -126,7 +130,10 @@ export class LockService {
     return [...names].sort().slice(skip, skip + max);
   }
 
-  /** Locks outlast a reset. A holder that is not receiving may be left over from the last test, so its lock yields to the next acquirer. */
+  /**
+   * Lets the next acquirer take over each lock whose holder is not receiving. Locks outlast a reset of the broker, so such a
+   * lock may be left over from the last test.
+   */
   markUnused({ locks }: GroupedQueue): void {
     for (const lock of locks?.held ?? []) if (lock.receives.size === 0) locks?.unused.add(lock);
   }
@@ -203,7 +210,10 @@ export class LockService {
     scheduler.poke();
   }
 
-  /** A lock whose messages went to another node ends when it is known whether that node has failed. */
+  /**
+   * Ends a lock that has reached its deadline. If its messages went to another node, it first waits to learn whether that
+   * node has failed.
+   */
   #expire(lock: HeldLock): void {
     const { endsAt } = lock;
     const [cause = 'expired'] = causesOfExpiry(
@@ -268,7 +278,10 @@ export class LockService {
   }
 }
 
-/** A picked message counts only if it may be on its way to a receiver without a lock. */
+/**
+ * Whether the group is locked or has a message out. A picked message counts only if it may be on its way to a receiver
+ * without a lock.
+ */
 function isTaken({ lock, inFlight, picked, groupedQueue }: Queue): boolean {
   if (lock !== undefined || inFlight > 0) return true;
   return picked > 0 && groupedQueue.reading + groupedQueue.consumers.length > 0;

@@ -90,7 +90,7 @@ export function duplicateReason(dedupId: string | undefined, firstId: string): s
   return `duplicate of message ${firstId}, which had the same deduplication id ${JSON.stringify(dedupId)}`;
 }
 
-/** Reports the messages of a send. The partition that gets an outbox message reports that one. */
+/** Reports the messages of a send. An outbox message is reported by the partition that receives it. */
 export function reportSent(
   core: CoreContext,
   messages: readonly OutgoingMessage[],
@@ -112,7 +112,10 @@ export function reportSent(
   }
 }
 
-/** A client that sends to a queue gets the error itself, so only duplicates and refused copies are reported. */
+/**
+ * Reports a message that was not stored, if it is a duplicate or a refused copy. Other refusals need no event here, because
+ * the sender gets the error.
+ */
 function reportNotStored(core: CoreContext, message: OutgoingMessage, outcome: SendOutcome): void {
   const isCopy = message.provenance?.source !== undefined;
   // A full queue has reported its refusal.
@@ -125,7 +128,8 @@ function reportNotStored(core: CoreContext, message: OutgoingMessage, outcome: S
   const enqueue = { ...enqueueOf(new Sent(core, message, id), place, core.clock.now()), id };
   if (!isCopy) reportPublished(core, enqueue, message.clientId);
   if (outcome.ok) reportNotEnqueued(core, enqueue, 'duplicate', duplicateReason(message.dedupId, outcome.id));
-  // The connector counts this one, because only it knows whether the copy has somewhere else to go.
+  // Trace the refused copy without counting a drop. The connector counts drops, because only the connector knows whether the
+  // copy has somewhere else to go.
   else
     reportNotEnqueued(
       core,

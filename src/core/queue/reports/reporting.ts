@@ -117,7 +117,7 @@ export class Sent implements StoredMessage {
     return origin && this.#translators.get(origin.protocol)?.(origin.bytes);
   }
 
-  /** Decodes nothing for a message that a connector has just given its id. */
+  /** The id that the place's clients see. If a connector has just given the message its id, nothing is decoded. */
   idAt({ view }: EventPlace): string {
     return this.hasOwnId && this.origin !== undefined ? this.id : view.idOf(this);
   }

@@ -43,12 +43,13 @@ export class HeldLeases implements NodeLeases {
     for (const groupedQueue of this.#queuesWithLeases())
       for (const [, slot] of groupedQueue.inFlight) this.#noteEarlierHolder(groupedQueue, slot);
     if (this.#core.leadership === UNCONTESTED) return;
-    // The journal does not say why a delivery was uncounted, so a change of leader may have been the reason.
+    // Mark every message with uncounted deliveries as interrupted, except dead letters. The journal does not say why a
+    // delivery was uncounted, and a change of leader may have been the reason.
     for (const extras of this.#core.queues.table.extras.values())
       if (extras.uncounted > 0 && extras.reRoutedFrom === '') extras.wasInterrupted = true;
   }
 
-  /** For a lease that may expire, and that no node has claimed. */
+  /** Marks a lease as granted before this process or leader took over, unless it has no deadline or a node has claimed it. */
   #noteEarlierHolder(groupedQueue: GroupedQueue, slot: number): void {
     if (this.#isEndless(slot) || groupedQueue.nodeHolders?.has(slot) === true) return;
     const isAlone = this.#core.leadership === UNCONTESTED;
@@ -122,10 +123,10 @@ export class HeldLeases implements NodeLeases {
     const store = this.#core.queues;
     const groupedQueue = store.byName.get(channel)?.groupedQueue;
     const slot = groupedQueue?.inFlight.get(sequence);
-    // The journal may lack its delivery, or an extension.
+    // Wait if the token is unknown. The journal may lack its delivery, or an extension of its lease.
     if (groupedQueue === undefined || slot === undefined || store.table.count(slot) !== attempt) return true;
     if (this.#parts.overdue.isDue(groupedQueue, slot)) return true;
-    // It may have ended with its group's lock.
+    // Wait for an unclaimed lease in an ordered group, because it may have ended with its group's lock.
     const { isGroup, isOrdered } = store.queueOf(slot);
     return isGroup && isOrdered && this.#isEndless(slot) && groupedQueue.nodeHolders?.has(slot) !== true;
   }
@@ -139,7 +140,8 @@ export class HeldLeases implements NodeLeases {
       const unreceived: number[] = [];
       for (const [sequence, slot] of groupedQueue.inFlight) {
         store.queueOf(slot).lock?.leases.set(sequence, slot);
-        // A lease has an earlier holder and no end if its restored lock has ended during the take-over.
+        // Requeue the leases that have no deadline and that no node has claimed. That includes a lease whose restored lock
+        // has ended during the take-over.
         const holder = groupedQueue.nodeHolders?.get(slot) ?? EARLIER_HOLDERS.ofCluster;
         if (this.#isEndless(slot) && holder === EARLIER_HOLDERS.ofCluster) slots.push(slot);
         else if (this.#isUnreceived(groupedQueue, slot)) unreceived.push(slot);
@@ -161,14 +163,18 @@ export class HeldLeases implements NodeLeases {
     return !this.#listed.leases.has(keyOf(groupedQueue, store.table.sequence(slot), store.table.count(slot)));
   }
 
-  /** After a crash, two nodes can have the same token, so a lease that is not `isFree` must be this node's already. */
+  /**
+   * Makes `holder` the holder of a valid lease, and returns whether the lease is its own. Unless `isFree`, the lease must
+   * already belong to the same node, because after a crash two nodes can have the same token.
+   */
   #assign(holder: LeaseHolder, token: ReclaimedLease, isFree: boolean): boolean {
     const { byName, table } = this.#core.queues;
     const groupedQueue = byName.get(token.channel)?.groupedQueue;
     const slot = groupedQueue?.inFlight.get(token.sequence);
     if (groupedQueue === undefined || slot === undefined || table.count(slot) !== token.attempt) return false;
     if (!isFree && groupedQueue.nodeHolders?.get(slot)?.node !== holder.node) return false;
-    // Without a holder, a lease whose lock has ended is requeued with the rest.
+    // Record a holder only for a lease without a deadline. A lease under a lock then has no holder, so it is requeued with
+    // the unclaimed leases if its lock has ended.
     if (token.endsAt === undefined) setHolder(groupedQueue, slot, holder);
     return true;
   }
@@ -198,7 +204,10 @@ export class HeldLeases implements NodeLeases {
         this.#deliverUpTo(groupedQueue, slot, latest.get(table.sequence(slot)) as ReclaimedLease);
   }
 
-  /** The slots of the messages with these sequences. Each list is sorted, and what was dispatched last is at its front. */
+  /**
+   * Finds the slots of the messages with these sequences. The search of each ready list stops early, because the list is
+   * sorted and the most recently dispatched messages are at its front.
+   */
   #slotsOf(groupedQueue: GroupedQueue, wanted: ReadonlyMap<number, unknown>): readonly number[] {
     const { table } = this.#core.queues;
     const found: number[] = [];
@@ -218,7 +227,10 @@ export class HeldLeases implements NodeLeases {
     return found;
   }
 
-  /** Records the deliveries that the former leader made and did not store. How the earlier ones ended is unknown, so they do not count. */
+  /**
+   * Records the deliveries that the former leader made but did not store, up to the claimed attempt. The attempts before the
+   * last do not count towards the limit, because it is unknown how they ended.
+   */
   #deliverUpTo(groupedQueue: GroupedQueue, slot: number, { attempt, endsAt = 0 }: ReclaimedLease): void {
     const { queues: store, clock } = this.#core;
     const { effects, returns } = this.#parts;

@@ -11,7 +11,7 @@ export const LAPSED_LEASES_MAX = 100_000;
 
 interface Lapsed {
   readonly slot: number;
-  /** The message's new sequence. While the slot has it, in the same queue, it is the same message. */
+  /** The message's new sequence. The slot still holds this message if it has this sequence and belongs to the same queue. */
   readonly sequence: number;
   /** The dead-letter queue that it is in, and its deliveries when it arrived there. */
   readonly deadLetter?: { readonly groupedQueue: GroupedQueue; readonly count: number };
@@ -73,7 +73,10 @@ export class LapsedLeases {
     return state === State.ready || state === State.delayed ? slot : -1;
   }
 
-  /** The slot of the token's message if it is in flight again in the same queue, or -1. A lease without a deadline belongs to its holder alone. */
+  /**
+   * The slot of the token's message if it is in flight again in the same queue, or -1. It is also -1 if the new lease has no
+   * deadline, because only its holder may change such a lease.
+   */
   leasedSlotOf(groupedQueue: GroupedQueue, token: LeaseToken): number {
     const { table, deadlines } = this.#store;
     const slot = this.#find(groupedQueue, token);

@@ -34,7 +34,10 @@ export function setHolder(groupedQueue: GroupedQueue, slot: number, holder: Leas
   (groupedQueue.nodeHolders ??= new NumberMap()).set(slot, holder);
 }
 
-/** A client that extends a lease or renews a lock has the message, and can reach this leader. */
+/**
+ * Records that these leases were extended, or their lock renewed. That proves that the client has the messages and can reach
+ * this leader, so a later expiry is no longer blamed on the take-over.
+ */
 export function noteRenewed({ nodeHolders }: GroupedQueue, slots: Iterable<number>): void {
   if (nodeHolders === undefined) return;
   for (const slot of slots) if (nodeHolders.get(slot) instanceof KnownCause) nodeHolders.delete(slot);

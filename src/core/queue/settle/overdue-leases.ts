@@ -2,17 +2,20 @@ import type { CoreContext } from '../../core-context.js';
 import type { PlainCause } from '../../lease-ends.js';
 import type { GroupedQueue } from '../state/grouped-queue.js';
 
-/** A lease without a deadline would be endless, so an overdue one gets this much more. The answer that it waits for ends it sooner. */
+/**
+ * An overdue lease gets a provisional deadline this far ahead, because without a deadline it would count as endless. The
+ * answer that it waits for ends it sooner.
+ */
 const POSTPONED_MS = 5_000;
 
 interface Overdue {
-  /** These tell the lease from a later one in the same slot. */
+  /** The queue, sequence and attempt distinguish the lease from a later lease in the same slot. */
   readonly groupedQueue: GroupedQueue;
   readonly sequence: number;
   readonly attempt: number;
   /** Its real deadline, in Unix ms. */
   readonly endedAt: number;
-  /** Set when it may end. */
+  /** Why the lease has expired. It is set once the lease may end. */
   cause?: PlainCause;
 }
 

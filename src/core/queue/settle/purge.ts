@@ -37,7 +37,10 @@ export function applyPurge(
   return { ready, delayed, inFlight };
 }
 
-/** It stops at the sequence `end`, for a list that is sorted. */
+/**
+ * Removes a list's messages that the order covers, and returns their number. For a sorted list, `end` is the sequence at
+ * which to stop.
+ */
 function removeListed(
   core: Pick<CoreContext, 'queues'>,
   list: SlotList,

@@ -97,7 +97,7 @@ export class Purger {
     let count = 0;
     while (groupedQueue.ready > PURGE_STEP_MESSAGES && groupedQueue.rewinding === undefined) {
       const now = core.clock.now();
-      // Replay ends the delays that were over at the record's time.
+      // End the due delays first, because replay ends the delays that were over at the purge record's time.
       this.#parts.sweeper.sweep(now, Infinity);
       const oldest = oldestReady(core, groupedQueue);
       if (oldest >= end) break;
@@ -118,7 +118,10 @@ export class Purger {
     return count;
   }
 
-  /** Parked messages and held dead letters have a delay too, which never ends. */
+  /**
+   * Whether a delayed message waits for a retry. Parked messages and held dead letters do not, although they too have a
+   * delay, which never ends.
+   */
   readonly #isRetry = (slot: number): boolean => {
     const { queues } = this.#core;
     return queues.wasOut(slot) && (queues.table.extras.get(slot)?.delayedTo ?? 0) < PARKED;

@@ -109,8 +109,9 @@ export class Returns {
   }
 
   /**
-   * A stop must not use up a last delivery. A lease without a deadline therefore stays, as after a crash, and the next start requeues it.
-   * A requeue now would lose the mark of redelivery, which is not stored.
+   * Whether a message on its last delivery stays in flight during a stop, so that the stop does not use up that delivery.
+   * This applies to a lease without a deadline, which the next start requeues as after a crash. Requeuing it now would lose
+   * the redelivered flag, which is not stored.
    */
   #isLeftToNextStart(slot: number): boolean {
     return this.#admission.stopping && this.#core.queues.deadlines.of(slot) === undefined;
@@ -121,7 +122,10 @@ export class Returns {
     return slots.length > 1 ? slots.toSorted((a, b) => table.sequence(a) - table.sequence(b)) : slots;
   }
 
-  /** Requeues the messages that follow these in their ordered batches. Returns the leases that are to go back themselves. */
+  /**
+   * Requeues the messages that follow these leases in their ordered batches. Returns the leases that the caller must still
+   * requeue.
+   */
   #recallFollowing(groupedQueue: GroupedQueue, slots: readonly number[], now: number): readonly number[] {
     const { returned, following } = recallBatches(this.#core.queues, groupedQueue, { slots, now });
     if (following.length > 0 && isReporting(this.#core)) {
@@ -251,7 +255,8 @@ export class Returns {
   #holdUntilWritten(slots: readonly number[]): void {
     const { pipeline, queues, clock } = this.#core;
     const written = new Promise<void>((commit) => {
-      // A failed write is repeated, and until then the next leader would not know the new sequences.
+      // Keep waiting after a failed write. The write is repeated, and until it succeeds the next leader would not know the
+      // new sequences.
       const lose = ({ kind }: BrokerError): void => {
         if (kind === 'draining') commit();
         else clock.after(WRITE_RETRY_MS, wait);
@@ -276,8 +281,8 @@ export function note(later: Promise<void>[], done: Promise<void> | undefined): v
 }
 
 /**
- * For messages that keep their sequences. The group with the oldest message comes first, so that it is served first. Within a group the
- * highest sequence comes first, so that each insertion is at the head.
+ * Orders the requeue of messages that keep their sequences. The group with the oldest message comes first, so that it is
+ * served first. Within a group the highest sequence comes first, so that each insertion is at the head.
  */
 function insertionOrder(table: MessageTable, slots: readonly number[]): readonly number[] {
   const falling = slots.toSorted((a, b) => table.sequence(b) - table.sequence(a));

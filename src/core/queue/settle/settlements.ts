@@ -170,7 +170,7 @@ export class Settlements {
 
   #wasReplayed({ channel, sequence, attempt }: LeaseToken): boolean {
     const { byName, directory, replayedAcks } = this.#core.queues;
-    // The message group is gone if this was its last message.
+    // Look the queue up by the group's name too, because the group is gone if this was its last message.
     const groupedQueue = byName.get(channel)?.groupedQueue ?? directory.groupedQueueOf(channel);
     return groupedQueue !== undefined && replayedAcks.has(groupedQueue.base.id, sequence, attempt);
   }
@@ -282,7 +282,8 @@ export class Settlements {
         : leases.filter((slot) => store.queueOf(slot).lock === undefined);
     const { clock } = this.#core;
     const { jumpEnd } = clock;
-    // During a jump of the clock, an extension must not decide by its timing whether a lease outlasts the jump.
+    // During a jump of the test clock, count the extension from the jump's end if the leases already outlast the jump.
+    // Otherwise the timing of the call would decide whether they survive it.
     const outlastsJump =
       jumpEnd !== undefined && slots.every((slot) => (store.deadlines.of(slot) ?? 0) > jumpEnd);
     const leaseEndsAt = leaseMs > 0 ? (outlastsJump ? jumpEnd : clock.now()) + leaseMs : 0;

@@ -17,7 +17,10 @@ const RETIRE_EVERY_MS = 1000;
 /** How long to postpone a deadline whose message is not durable yet. */
 const NOT_DURABLE_RETRY_MS = 10;
 
-/** The messages that one run of the timer handles. It runs again for the rest. A count keeps runs on a simulated clock repeatable. */
+/**
+ * The most messages that one run of the timer handles. It runs again for the rest. The limit is a count and not a time, so
+ * that runs on a simulated clock are repeatable.
+ */
 const MESSAGES_PER_RUN = 4096;
 
 /** For each queue, the deadlines of its leases that are due, by slot. */
@@ -40,7 +43,7 @@ export class Sweeper {
     this.#overdue = parts.overdue;
   }
 
-  /** After a jump of the test clock, everything that was due must have happened. */
+  /** There is no limit on the test clock, because everything that became due must have happened when a jump ends. */
   get #messagesPerRun(): number {
     return this.#core.clock.real === undefined ? MESSAGES_PER_RUN : Infinity;
   }
@@ -118,14 +121,16 @@ export class Sweeper {
   #expire(queue: Queue, slot: number, now: number): void {
     const store = this.#core.queues;
     const { groupedQueue } = queue;
-    // Waiting receivers get it first, and the dispatcher expires it.
+    // Leave a message that has just arrived to the dispatcher, which first offers it to waiting receivers, and only then
+    // expires it.
     if (groupedQueue.landed?.has(slot) === true) return;
     if (waitsForFront(store.table, queue, slot) && this.#deadLetters.pastLife(slot, now)) return;
-    // A dispatch may have stopped at it. See `EXPIRED_AT_ONCE_MAX`.
+    // Dispatch again, because an earlier dispatch may have stopped at this message. See `EXPIRED_AT_ONCE_MAX`.
     if (groupedQueue.expiry !== undefined) store.touch(groupedQueue);
     if (this.#deadLetters.endLife(queue, slot, { now })) return;
     if (holdsExpiry(groupedQueue)) postponeExpiry(store, groupedQueue, slot);
-    // The settings have changed since its deadline was set, or expiry is suspended.
+    // The message has not expired after all, so set its deadline again. The settings have changed since the deadline was
+    // set, or expiry is suspended.
     else store.armLife(groupedQueue, slot, expiryCheckAt(this.#core.clock, 0));
   }
 
@@ -135,7 +140,8 @@ export class Sweeper {
     const { groupedQueue } = queue;
     const { expiresAt, delayedTo } = store.table.extrasOf(slot);
     if (groupedQueue.settings.expiry !== undefined && expiresAt > 0 && expiresAt < delayedTo) {
-      // It has aged during its delay, or its dead letter could not be moved. No consumer gets it, and it must not wait at the tail.
+      // The message has expired during its delay, or its dead letter could not be moved. Keep its position, so that it does
+      // not wait at the tail for its removal. No consumer gets it.
       store.endDelay(queue, slot);
       return;
     }

@@ -19,7 +19,10 @@ export function activityOf(queue: GroupedQueue, table: MessageTable, now: number
   };
 }
 
-/** Of the ready messages only the first of each list is looked at, so one that was requeued at the tail counts once it is first. */
+/**
+ * The enqueue time of the oldest message that is ready or in flight, or 0. Only the first ready message of each list is
+ * checked, so a message that was requeued at the tail counts only once it is first.
+ */
 export function oldestEnqueuedAt({ ready, members, inFlight }: GroupedQueue, table: MessageTable): number {
   if (ready + inFlight.size === 0) return 0;
   let oldest = Infinity;

@@ -19,7 +19,10 @@ export function isBehind({ pipeline, limits }: Bounded): boolean {
   return pipeline.commonBacklogBytes > limits.backlogBytesMax;
 }
 
-/** Whether a batch would take the part of the backlog that is kept for small ones. So floods are refused before the alarm stops everybody. */
+/**
+ * Whether a large batch would use the part of the write backlog that is reserved for small batches. A flood is thus refused
+ * before the alarm stops all senders.
+ */
 export function crowdsOut({ pipeline, limits }: Bounded, batchBytes: number): boolean {
   const reserveBytes = limits.backlogBytesMax * SMALL_BATCHES.part;
   if (batchBytes <= SMALL_BATCHES.bytesMax || reserveBytes < SMALL_BATCHES.reserveBytesMin) return false;

@@ -82,7 +82,7 @@ export class Channels {
     return this.beingDeleted.has(this.resolve(name)) || this.outboxPort?.isBeingDeleted(name) === true;
   }
 
-  /** Returns the function to call when the deletion is durable or has failed. */
+  /** Marks a channel as being deleted. Returns the function to call when the deletion is durable or has failed. */
   beginDeletion(name: ChannelName): () => void {
     const ended = deferred<undefined>();
     this.beingDeleted.set(name, ended.promise);
@@ -93,8 +93,8 @@ export class Channels {
   }
 
   /**
-   * The end of a deletion that is being written for one of these targets. Whatever removes a message in order to store it there
-   * must wait for that and begin again, because a refusal would come too late for the message.
+   * If a deletion of one of these targets is being written, returns a promise for its end. An operation that removes a
+   * message in order to store it there must wait for that and start over, because a later refusal would lose the message.
    */
   deletionOf(targets: readonly { readonly channel: ChannelName }[] = []): Promise<void> | undefined {
     if (this.beingDeleted.size === 0) return undefined;
@@ -177,7 +177,10 @@ export class Channels {
     return queue;
   }
 
-  /** Such a group needs no record, and no limit of its own: it holds messages that have been admitted. */
+  /**
+   * Creates a group of a queue with a `groupKey`. It needs no journal record, and no limit applies, because it only holds
+   * messages that were already admitted.
+   */
   openKeyedGroup(groupedQueue: GroupedQueue, key: string | null): Queue {
     const { directory } = this.#core.queues;
     return directory.createKeyedGroup(directory.freeIds.pop() ?? this.ids.take(), groupedQueue, key);

@@ -81,8 +81,8 @@ export class DedupWindows {
   }
 
   /**
-   * While expiry is suspended, an id lasts until this node has itself seen a whole window pass. Keeping it for longer would drop new
-   * messages that reuse it.
+   * When an id leaves its window. While expiry is suspended, the id lasts until this node has itself seen a whole window
+   * pass. Keeping it for longer would drop new messages that reuse the id.
    */
   #endOf({ settings }: GroupedQueue, { at }: DedupEntry): number {
     return Math.max(at, this.#clock?.expirySuspendedAt ?? at) + settings.dedupWindowMs;

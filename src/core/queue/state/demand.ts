@@ -1,4 +1,7 @@
-/* What a queue's waiting receivers will take. Those messages never wait in the queue, so they need no room, whether or not dispatch has paused. */
+/*
+ * Counts the messages that a queue's waiting receivers will take. Those messages never wait in the queue, so they need no
+ * room under its length limits, even while dispatch has paused.
+ */
 import { ByteWriter } from '../../../base/bytes.js';
 import type { CoreContext } from '../../core-context.js';
 import type { OutgoingMessage } from '../../message.js';
@@ -18,7 +21,7 @@ export type DemandContext = Pick<CoreContext, 'queues' | 'translators' | 'clock'
 /** A message that is about to be written to a queue. */
 export type Arrival = OutgoingMessage | MessageView;
 
-/** A publisher is told of a refusal. A dead letter is lost by it. */
+/** Who asks for room. A refused publisher is told and can retry, whereas a refused dead letter is lost. */
 export type Sender = 'publisher' | 'dead-letter';
 
 export function hasWaitingReceiver(queue: GroupedQueue): boolean {
@@ -38,7 +41,7 @@ export class Demand {
   readonly #core: DemandContext;
   readonly #queue: GroupedQueue;
   readonly #sender: Sender;
-  /** What the receivers without a selector want, and what those with one want. */
+  /** How many messages the receivers without a selector want, and how many those with a selector want. */
   #any = 0;
   #selected = 0;
   #selectors: Set<MessageSelector> | undefined;
@@ -80,7 +83,8 @@ export class Demand {
 
   #countReceivers(): void {
     const queue = this.#queue;
-    // The active consumer's last message may be the dead letter that asks for room.
+    // Elect the next active consumer first. The message that asks for room may be a dead letter that was the active
+    // consumer's last message.
     if (queue.isHandingOver) electIfDue(queue, this.#core.queues.table);
     for (const consumer of queue.consumers) {
       if (consumer.only !== undefined || !isServed(queue, consumer)) continue;
@@ -94,7 +98,10 @@ export class Demand {
     }
   }
 
-  /** A client that has unwritten output may have stopped reading. Publishers must feel that at once, because what they add stays. */
+  /**
+   * Whether a receiver's demand counts. A client with unwritten output may have stopped reading, so it does not count for
+   * publishers, whose messages would stay in the queue. It still counts for a dead letter.
+   */
   #counts(waitsForOutput: boolean): boolean {
     return !waitsForOutput || this.#sender === 'dead-letter';
   }
@@ -112,20 +119,24 @@ export class Demand {
     }
   }
 
-  /** Once dispatch has finished, the selectors have passed over all ready messages. Until then, they may want any. */
+  /**
+   * Uses up demand for the ready messages, and returns how many of those under the queue's limits will be taken. Receivers
+   * with a selector count only until dispatch has finished, because by then they have passed over all ready messages.
+   */
   #takeReady(): number {
     const { base, limited, ready, ringSize, picked, pause, dirty } = this.#queue;
-    // Any number of them may have expired, and those use up no demand.
+    // Count all ready messages as leaving. Any number of them may have expired, and those use up no demand.
     if (pause?.reason === 'expiring' && this.#any > 0) return limited.ready;
-    // A picked dead letter is about to leave, and its group then goes on.
+    // For a dead letter, count the groups of picked messages as free. A picked dead letter is about to leave, which unblocks
+    // its group.
     const freed = this.#sender === 'dead-letter' ? picked : 0;
     const free = this.#isOneForEachKey ? Math.min(ready, ringSize + base.ready + freed) : ready;
     const taken = this.#use(pause !== undefined || dirty ? free : Math.min(free, this.#any));
-    // Groups with names of their own use up the demand too, but have their own limits.
+    // Subtract the messages of named groups. They use up demand too, but count against their own limits.
     return Math.max(taken - (ready - limited.ready), 0);
   }
 
-  /** Uses up the demand for so many messages. Returns for how many it was enough. */
+  /** Uses up the demand for up to `count` messages. Returns how many of them the demand covered. */
   #use(count: number): number {
     const ofAny = Math.min(count, this.#any);
     const ofSelected = Math.min(count - ofAny, this.#selected);

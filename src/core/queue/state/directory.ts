@@ -38,7 +38,10 @@ export class Directory {
       return queue?.isGroup === false && queue.groupedQueue.settings.subChannelMarks.includes(separator);
     },
   };
-  /** Groups with a second separator in their name, by the queue that would have a better claim to it. */
+  /**
+   * The groups with a second separator in their name, by the name of the queue that would own the group's name if it
+   * existed.
+   */
   readonly #contested = new Map<string, Set<Queue>>();
   /** Ids of removed message groups. They are reused, because groups can be very short-lived. */
   freeIds: number[] = [];
@@ -69,7 +72,10 @@ export class Directory {
       if (!isGroup) groupedQueue.nextSequence = Math.max(groupedQueue.nextSequence, this.#firstOfLife);
   }
 
-  /** After a loss of data, queues that are created from now on may have existed before too. */
+  /**
+   * Like `passOverLost`, after a loss of data. Queues that are created from now on skip sequences too, because they may have
+   * existed before the loss.
+   */
   passOverForgotten(): void {
     this.#hasForgotten = true;
     this.passOverLost();

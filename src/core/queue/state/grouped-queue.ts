@@ -51,7 +51,10 @@ export class Queue {
   /** Changes only for a message group whose name turns out to belong to another queue. */
   name: ChannelName;
   readonly groupedQueue: GroupedQueue;
-  /** Only one of `KeyedGroups` has it. That of the messages without a key has `null`, and is neither ordered nor noisy. */
+  /**
+   * Set only for a group that `KeyedGroups` has formed. The group of the messages without a key has `null`, and is neither
+   * ordered nor noisy.
+   */
   key: string | null | undefined;
   /** Ready messages of level 0, the only one in most queues. See `priority-levels.ts`. */
   readonly #lowest = new SlotList();
@@ -242,7 +245,10 @@ export class GroupedQueue extends MeteredChannel {
   /** One counter for all members, so that an old token never matches a message of a re-created group. */
   nextSequence = 1;
   readonly members = new Set<Queue>();
-  /** Whether the settings have a `groupKey`. Each dispatch asks, and settings objects have many shapes. */
+  /**
+   * Whether the settings have a `groupKey`. It is cached because each dispatch reads it, and settings objects have many
+   * hidden classes in V8, which makes reading them slow.
+   */
   hasGroupKey: boolean;
   /** The setting `expiry`, where it applies. */
   expiry: QueueSettings['expiry'];
@@ -251,7 +257,7 @@ export class GroupedQueue extends MeteredChannel {
   sorter: Sorter | undefined;
   /** The leases of all members, as a map from sequence to slot. */
   readonly inFlight = new NumberMap<number>();
-  /** In a cluster: the nodes that hold its leases, by slot. What the leader gave to its own clients has none. */
+  /** In a cluster: the node that holds each lease, by slot. A lease of one of the leader's own clients has no entry. */
   nodeHolders: NumberMap<LeaseHolder> | undefined;
   /** The leases in ordered groups that another node acknowledges on arrival, by slot. Their groups do not wait for a client. */
   acksOnTheirWay: NumberMap<true> | undefined;
@@ -295,7 +301,7 @@ export class GroupedQueue extends MeteredChannel {
   reservedBelow = 0;
   /** The single active consumer, among those that asked for `single`. */
   active: ConsumerState | undefined;
-  /** The active consumer gets nothing more, because one of higher priority waits for its place. */
+  /** The active consumer gets no more messages, because a consumer of higher priority waits to replace it. */
   isHandingOver = false;
   /** The turns since the oldest message last had one. See `OrderingSettings.priorityTurns`. */
   priorityTurns = 0;
@@ -313,7 +319,10 @@ export class GroupedQueue extends MeteredChannel {
   landed: Set<number> | undefined;
   /** Set while its dispatch has paused. */
   pause: PausedDispatch | undefined;
-  /** Set while its receivers take only some of the messages, if it refuses messages at a length limit. */
+  /**
+   * Which of the arriving messages a waiting receiver will take. It is kept only for a queue that refuses messages at a
+   * length limit, while that depends on a message's key or a selector.
+   */
   expected: ExpectedArrivals | undefined;
   /** The sum of its members' `unsyncedAcks`. */
   unsyncedAcks = 0;
@@ -342,7 +351,7 @@ export class GroupedQueue extends MeteredChannel {
   acknowledged = 0;
   expired = 0;
   deadLettered = 0;
-  /** Extensions of leases, by which a long job differs from a stalled one. */
+  /** The number of lease extensions. It tells a long job from a stalled job. */
   renewed = 0;
   /** Undefined until its first drop. */
   dropped: Map<DropReason, number> | undefined;
@@ -382,7 +391,10 @@ export class GroupedQueue extends MeteredChannel {
     this.#append(member);
   }
 
-  /** Runs `action`. The members that it enrolls have had no use of their turn, so they go to the front of the ring, in that order. */
+  /**
+   * Runs `action`, and moves the members that it enrolls to the front of the ring, in that order, because they have not used
+   * their turn.
+   */
   keepingTurns(action: () => void): void {
     const last = this.#ringTail;
     action();
@@ -394,7 +406,10 @@ export class GroupedQueue extends MeteredChannel {
     this.#ringTail = last;
   }
 
-  /** Nothing else would remove them where all groups are locked by name, because no receiver goes round the ring there. */
+  /**
+   * Removes the deleted groups from the ring. If all groups are locked by name, no receiver goes round the ring, so nothing
+   * else would remove them.
+   */
   #dropDeleted(): void {
     let member = this.#ringHead;
     this.#ringHead = this.#ringTail = undefined;

@@ -21,7 +21,7 @@ export class KeyedGroups implements Keyed {
   isOutdated = true;
   readonly #store: QueueStore;
   readonly #base: Queue;
-  /** By group id: at most the sequence of its first ready message. Undefined until it is needed. */
+  /** By group id: a lower bound on the sequence of the group's first ready message. Undefined until it is needed. */
   #fronts: DeadlineHeap | undefined;
 
   constructor(store: QueueStore, base: Queue) {
@@ -103,7 +103,10 @@ export class KeyedGroups implements Keyed {
   }
 }
 
-/** A message's group key, or null. Without the protocol's translator, all messages are in one group, which keeps the order of every key. */
+/**
+ * Returns a message's group key, or null if it has none. While the protocol's translator is missing, all messages get the
+ * same key, which keeps the order within every real key.
+ */
 export function groupKeyIn(
   { translators, log }: Pick<CoreContext, 'translators' | 'log'>,
   { settings: { groupKey } }: GroupedQueue,
@@ -119,7 +122,7 @@ export function groupKeyIn(
   }
 }
 
-/** The counts of its member in which a message in flight or a delayed one is included. */
+/** The names of the member's counters that include this in-flight or delayed message. */
 function countsOf(
   store: QueueStore,
   slot: number,

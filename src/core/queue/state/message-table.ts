@@ -42,7 +42,7 @@ export class Chunk {
   readonly enqueuedAt: Float64Array;
   readonly length: Uint32Array;
   readonly next: Int32Array;
-  /** A message in flight is in no list, and has its holder here. */
+  /** The previous slot in its list. A message in flight is in no list, so the column stores its holder instead. */
   readonly prev: Int32Array;
   readonly queue: Uint32Array;
   /** Time of the first delivery, in ms after `enqueuedAt`; 0 = never delivered. */
@@ -86,7 +86,7 @@ export interface Extras {
   expiresAt: number;
   delayedTo: number;
   maxReceiveCount: number;
-  /** Without a `maxReceiveCount`, see `setEarlierTimes`. */
+  /** Without a `maxReceiveCount`, it may hold a dead letter's first receive time instead. See `storedFirstReceive`. */
   maxReceiveQueue: string;
   reRoutedFrom: string;
   /** Deliveries that do not count towards the delivery limit. */
@@ -102,7 +102,7 @@ export interface Extras {
 export class MessageTable {
   /** Only for reading. Changes go through `chunk`. */
   readonly chunks: Chunk[] = [];
-  /** The same, with a gap for each chunk that may have watchers, so that the usual access tests nothing more. */
+  /** Like `chunks`, but with a gap for each chunk that may have watchers, so that the usual access needs no further test. */
   readonly #unwatched: (Chunk | undefined)[] = [];
   readonly extras = new Map<number, Extras>();
   /** The bytes of non-durable messages, by slot. */

@@ -20,7 +20,10 @@ export function raiseDelays(store: QueueStore, groupedQueue: GroupedQueue): void
   }
 }
 
-/** See `QueueSettings.orderedDelayRaisedAt`. A later message waits as long as the last of those, which it must not overtake. */
+/**
+ * The end of a message's delay after the queue's delay was raised. See `QueueSettings.orderedDelayRaisedAt`. A message that
+ * was enqueued after that time waits until the raised delays have ended, so that it overtakes no earlier message.
+ */
 export function raisedDelayEnd(store: QueueStore, { groupedQueue }: Queue, slot: number): number {
   const { orderedDelayRaisedAt = 0, orderedDelayMsMax = 0 } = groupedQueue.settings;
   const enqueuedAt = store.table.enqueuedAt(slot);

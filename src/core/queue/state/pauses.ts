@@ -1,6 +1,7 @@
 /*
- * A length limit or a TTL must not remove a message that a waiting receiver would have got, had dispatch not paused (ADR-0098). So each
- * dispatch of a queue ends with a `Stop`, and whatever trims or expires the queue requires the `Finished` that comes of it.
+ * A length limit or a TTL must not remove a message that a waiting receiver would have got, had dispatch not paused
+ * (ADR-0098). So each dispatch of a queue ends with a `Stop` that says why it stopped, and the code that trims or expires a
+ * queue requires a `Finished`, which only this file makes.
  */
 import { expiryTime } from '../../../base/expiry.js';
 import type { Clock } from '../../../base/clock.js';
@@ -45,7 +46,10 @@ export type Stop = Pause | 'finished';
 
 declare const FINISHED: unique symbol;
 
-/** A queue whose dispatch has finished, or has lagged for longer than `DISPATCH_LAG_MS_MAX`. Use it before anything else can reach the queue. */
+/**
+ * A queue whose dispatch has finished, or has lagged for longer than `DISPATCH_LAG_MS_MAX`. It is valid only until something
+ * else changes the queue, so use it at once.
+ */
 export type Finished = GroupedQueue & { readonly [FINISHED]: true };
 
 /** The state of a queue from the first pause of its dispatch until that finishes. */
@@ -90,7 +94,7 @@ export function stillFinished(queue: GroupedQueue): Finished | undefined {
   return isFinished ? (queue as Finished) : undefined;
 }
 
-/** Whether the queue's time stands still, because a receiver waits for the end of a pause. */
+/** Whether expiry is suspended in this queue, because a receiver waits for a paused dispatch. */
 export function holdsExpiry({ pause }: GroupedQueue): boolean {
   return pause?.since !== undefined && !pause.isOverdue;
 }

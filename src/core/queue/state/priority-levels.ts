@@ -9,7 +9,10 @@ import { slotsBySequence, slotsOf } from './slot-list.js';
 /** With `ordering`, the level of requeued messages. It is above every priority. */
 export const REQUEUED_LEVEL = 32;
 
-/** A `groupKey` does not change the level, because it can be removed while the message waits. See `Queue.ignoresPriorities`. */
+/**
+ * The level at which a message of this priority is stored. A `groupKey` does not change the level, because the setting can
+ * be removed while the message waits. See `Queue.ignoresPriorities`.
+ */
 export function levelOf({ maxPriority, ordering }: QueueSettings, given: number | undefined): number {
   if (ordering === undefined) return maxPriority === 0 ? 0 : Math.min(given ?? 0, maxPriority);
   const { lowest, normal, highest } = ordering;
@@ -17,7 +20,10 @@ export function levelOf({ maxPriority, ordering }: QueueSettings, given: number 
   return priority === normal ? 0 : priority < normal ? priority + 1 : priority;
 }
 
-/** The priority that a level stands for. Undefined for that of a message without one, and for a requeued message, whose level hides it. */
+/**
+ * The priority that a level stands for. Undefined for level 0, which messages without a priority have, and for the level of
+ * requeued messages, which hides their priority.
+ */
 export function priorityAt({ ordering }: QueueSettings, level: number): number | undefined {
   if (level === 0 || (ordering !== undefined && level === REQUEUED_LEVEL)) return undefined;
   return ordering !== undefined && level <= ordering.normal ? level - 1 : level;

@@ -143,7 +143,8 @@ export class QueueStore {
     const freeIdsBefore = this.directory.freeIds.length;
     this.directory.forgetGroupedQueue(groupedQueue);
     this.retention.remove(groupedQueue.base.id);
-    // A new group that took one of these ids would appear to own the remaining slots.
+    // Keep the groups' ids out of use until all slots are released. A new group with such an id would appear to own the
+    // remaining slots.
     return isReleased
       ? undefined
       : this.#freeIdsAfter(releases, this.directory.freeIds.splice(freeIdsBefore));
@@ -387,7 +388,10 @@ export class QueueStore {
     return (this.table.chunk(slot).firstReceived[this.table.index(slot)] as number) > 0;
   }
 
-  /** Whether the message is parked, or will be again when its lease ends. A sender's delay that happens to end at `PARKED` is not that. */
+  /**
+   * Whether the message is parked, or will be again when its lease ends. A message that was never delivered is not parked,
+   * even if its sender's delay happens to end at `PARKED`.
+   */
   isParked(slot: number): boolean {
     const { extras } = this.table;
     return extras.size > 0 && extras.get(slot)?.delayedTo === PARKED && this.wasOut(slot);
@@ -482,7 +486,10 @@ export class QueueStore {
     if (leaseEndsAt > 0) this.deadlines.set(slot, leaseEndsAt);
   }
 
-  /** Counts a slot whose state is in flight. Its holder is unknown, also if a checkpoint has that of an earlier process. */
+  /**
+   * Counts a slot whose state is in flight, and resets its holder to unknown, because a checkpoint may have the holder from
+   * an earlier process.
+   */
   addInFlight(queue: Queue, slot: number): void {
     this.table.setHolder(slot, 0);
     const sequence = this.table.sequence(slot);
@@ -531,7 +538,10 @@ export class QueueStore {
     this.#unpick(queue);
   }
 
-  /** Like `putDelayed`, but the message returns to its place. After its sender's delay, it would go to the tail. */
+  /**
+   * Like `putDelayed`, but the message later returns to its old position. After an ordinary sender's delay, it would go to
+   * the tail.
+   */
   hideUntilRetry(queue: Queue, slot: number, until: number): void {
     this.putDelayed(queue, slot, until);
     if (!this.wasOut(slot) && !this.isParked(slot)) this.table.extrasOf(slot).delayedTo = 0;

@@ -8,7 +8,7 @@ const FIELDS = 3;
  * so their clients may repeat them. A checkpoint does not keep them.
  */
 export class ReplayedAcks {
-  /** Plain numbers, because every replay pays for them and few are ever asked for. */
+  /** A ring buffer of plain numbers, because every replay fills it and it is rarely searched. */
   readonly #ring: number[] = [];
   #next = 0;
   #index: Set<string> | undefined;

@@ -30,14 +30,17 @@ export class Room {
     );
   }
 
-  /** Takes the room for a body. Once one does not fit, no later one does, which keeps their order. */
+  /**
+   * Takes the room for a message, and returns whether it fits. Once a message does not fit, no later message does, which
+   * keeps their order.
+   */
   take(bytes: number): boolean {
     this.#messages++;
     this.#bytes += bytes;
     return this.fits(0, 0);
   }
 
-  /** The limit, with its unit, that this much exceeds even in an empty queue. */
+  /** Returns the limit, with its unit, that these messages would exceed even in an empty queue. Undefined if there is none. */
   limitBelow(bytes: number, messages = 1): string | undefined {
     const { maxLength, maxLengthBytes } = this.#settings;
     if (exceeds(maxLengthBytes, bytes)) return `${Math.max(maxLengthBytes, 0)} bytes`;
@@ -89,8 +92,8 @@ function waitingLoad(store: QueueStore, queue: GroupedQueue, leaving: Leaving): 
 }
 
 /**
- * With a TTL of nothing, a new message that nobody takes leaves too, unless it has to wait for the front. Undefined if that is not so.
- * The same goes for the ready ones that are still on offer.
+ * With a TTL of zero, returns how many messages leave at once: all that arrive, and the ready messages that are still being
+ * offered to receivers. Undefined with another TTL, or if new messages must first reach the front to expire.
  */
 function expiringAtOnce(queue: GroupedQueue, demand: Demand): Leaving | undefined {
   if (queue.settings.messageTtlMs !== NOTHING) return undefined;
@@ -106,7 +109,10 @@ export function losslessLoad(store: QueueStore, queue: GroupedQueue): QueueLoad 
   return { messages: ready + delayed.count + inFlight.size + base.arriving + base.picked, bytes: bodyBytes };
 }
 
-/** A queue as one batch finds it. A transfer counts on no receiver, so it has no `demand`. */
+/**
+ * A queue's room and demand when a batch first reaches it. A transfer does not rely on waiting receivers, so it has no
+ * `demand`.
+ */
 interface Measured {
   readonly room: Room;
   readonly demand: Demand | undefined;
@@ -122,7 +128,10 @@ export class Rooms {
     this.#core = core;
   }
 
-  /** For a queue with a limit. Returns false if it refuses a client's message. Throws `no-room` if a transfer's does not fit. */
+  /**
+   * Takes room in a queue with a length limit. Returns false if the queue refuses a client's message. Throws `no-room` if a
+   * transferred message does not fit.
+   */
   admits(queue: GroupedQueue, message: Arrival, isTransfer: boolean): boolean {
     if (!isTransfer && queue.settings.overflow === 'drop-head') return true;
     const { room, demand, expiresAtOnce } = this.#measured.get(queue) ?? this.#measure(queue, isTransfer);

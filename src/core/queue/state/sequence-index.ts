@@ -4,7 +4,10 @@ import { State, type MessageTable } from './message-table.js';
 /** A run is not compacted before it has this many entries. */
 const COMPACTED_FROM = 64;
 
-/** Messages in sequence order. Entries of messages that have left stay until a compaction, whose cost earlier work has paid for. */
+/**
+ * Messages in sequence order. The entries of messages that have left stay until a compaction, whose cost is amortized over
+ * the additions and searches before it.
+ */
 class Run {
   sequences: number[] = [];
   slots: number[] = [];
