@@ -43,7 +43,7 @@ export interface GroupListRequest {
  * A call with a lock that has ended rejects with `lease-lost`, and so does a receive that is waiting when it ends.
  */
 export interface GroupLocks {
-  /** Undefined if the named group is taken, or if no group became free in time. */
+  /** Undefined if the named group is taken, or if no group became free in time. A release that has reached any node comes first. */
   acquire(request: AcquireRequest): Promise<AcquiredLock | undefined>;
   /**
    * The lock ends `lockMs` from now, or at once for 0. Resolves with that time. When a lock expires, its messages return, and their

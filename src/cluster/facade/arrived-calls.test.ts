@@ -255,6 +255,78 @@ describe('a settlement through another node than the one that has delivered its 
   });
 });
 
+describe('an acquire of a locked group', () => {
+  const channel = channelName('jobs');
+  const request = { channel, group: channelName('jobs/g'), lockMs: LEASE_MS, waitMs: 0 };
+
+  /** The holder's node has a call on the lock that it has yet to pass on. It makes `call` when the leader has met the acquire. */
+  async function acquireBefore(world: World, call: () => Promise<unknown>, signal?: AbortSignal) {
+    const { cluster, gateway, leader, other } = world;
+    const passedOn = deferred<undefined>();
+    void gateway.node.placement.leaseCalls.run(channel, () => passedOn.promise.then(call));
+    const arrived = vi.spyOn(leader.node.own.get(1)!.broker.groupLocks, 'acquire');
+    const acquired = other.broker.groupLocks.acquire({ ...request, signal });
+    await vi.waitUntil(() => arrived.mock.calls.length > 0, PATIENTLY);
+    await cluster.arrived();
+    return { acquired, passOn: () => passedOn.resolve(undefined) };
+  }
+
+  it.each(['none', 'a crash', 'a stop', 'a node lease in doubt', 'a broken link'] as const)(
+    'succeeds if the release has reached another node (pause: %s)',
+    async (pause) => {
+      const world = await start();
+      const { lock } = await hold(world.gateway, channel, 'lock');
+      const { acquired, passOn } = await acquireBefore(world, () =>
+        world.gateway.broker.groupLocks.release(lock),
+      );
+      const end = await world.pauses[pause]();
+      passOn();
+      await end();
+      expect(await acquired).toMatchObject({ group: request.group });
+    },
+  );
+
+  it('succeeds if the lock is due, and has lasted only for a call on another lease', async () => {
+    const world = await start();
+    const { gateway, pass } = world;
+    const { token } = await hold(gateway, channel, 'lock');
+    await gateway.broker.settle({ tokens: [token], settlement: ACK });
+    const answered = deferred<undefined>();
+    void gateway.node.placement.leaseCalls.run(channel, () => answered.promise);
+    await pass(LEASE_MS);
+    const { acquired, passOn } = await acquireBefore(world, async () => answered.resolve(undefined));
+    passOn();
+    expect(await acquired).toMatchObject({ group: request.group });
+  });
+
+  it('is refused if the lock is renewed', async () => {
+    const world = await start();
+    const { lock } = await hold(world.gateway, channel, 'lock');
+    const { acquired, passOn } = await acquireBefore(world, () =>
+      world.gateway.broker.groupLocks.renew(lock, LEASE_MS),
+    );
+    await world.pass(LEASE_MS);
+    passOn();
+    expect(await acquired).toBeUndefined();
+  });
+
+  it('stops waiting when it is aborted, and leaves no lock', async () => {
+    const world = await start();
+    const { gateway } = world;
+    const { lock } = await hold(gateway, channel, 'lock');
+    const left = new AbortController();
+    const { acquired, passOn } = await acquireBefore(
+      world,
+      () => gateway.broker.groupLocks.release(lock),
+      left.signal,
+    );
+    left.abort();
+    expect(await acquired).toBeUndefined();
+    passOn();
+    expect(await gateway.broker.groupLocks.acquire(request)).toBeDefined();
+  });
+});
+
 describe('a lease that is due', () => {
   const channel = channelName('jobs');
   const readyAt = ({ node }: MemoryNode) => node.own.get(1)!.broker.queueStats(channel)!.ready;

@@ -12,6 +12,8 @@ export interface ExpiryRoundsParts {
 export class ExpiryRounds {
   readonly #parts: ExpiryRoundsParts;
   readonly #closed = new AbortController();
+  /** Each ends one call of `awaitNext`. */
+  readonly #waiting = new Set<() => void>();
   #next: Deferred<void> | undefined;
   /** The first round waits for the take-over, because the nodes' claims may settle or extend leases. */
   #mayBegin = false;
@@ -27,6 +29,21 @@ export class ExpiryRounds {
     return promise;
   }
 
+  /** Resolves when the next round has ended, or earlier if `signal` fires or the leadership ends. */
+  awaitNext(signal: AbortSignal | undefined): Promise<void> {
+    if (this.#closed.signal.aborted || signal?.aborted === true) return Promise.resolve();
+    return new Promise((resolve) => {
+      const end = (): void => {
+        this.#waiting.delete(end);
+        signal?.removeEventListener('abort', end);
+        resolve();
+      };
+      this.#waiting.add(end);
+      signal?.addEventListener('abort', end);
+      void this.next().then(end);
+    });
+  }
+
   /** Call once, when the take-over has ended. */
   start(): void {
     void this.#run();
@@ -35,6 +52,7 @@ export class ExpiryRounds {
   /** The next leader ends the leases that are still waiting. */
   close(): void {
     this.#closed.abort();
+    for (const end of this.#waiting) end();
   }
 
   async #run(): Promise<void> {

@@ -1,11 +1,12 @@
 import { deferred, type Deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
+import { nextTurn } from '../../base/turn.js';
 import type { BatchLogs } from '../../core/batch-types.js';
 import type { OpenBroker } from '../../core/broker.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { Commit, CommitResult } from '../../core/commit-types.js';
 import { BrokerError, isOutage, OUTCOME_UNKNOWN } from '../../core/errors.js';
-import type { GroupLocks } from '../../core/lock-types.js';
+import type { AcquiredLock, AcquireRequest, GroupLocks } from '../../core/lock-types.js';
 import type * as logs from '../../core/log-types.js';
 import type { OutgoingMessage } from '../../core/message.js';
 import type { Journal } from '../../core/ports/journal.js';
@@ -109,9 +110,10 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
     this.#gate = new AdmissionGate({ ...parts, partition, reconciler: this.#reconciler });
     this.expiryRounds = new ExpiryRounds(parts);
     this.#takeOver = new TakeOver({ ...parts, leases: this.leases, onOver: () => this.expiryRounds.start() });
-    this.groupLocks = routedLocks((channel, call) =>
+    const locks = routedLocks((channel, call) =>
       this.#pass({ kind: 'queue', of: [{ channel }] }, () => call(broker.groupLocks)),
     );
+    this.groupLocks = { ...locks, acquire: (request) => this.#acquire(locks, request) };
     this.batches = routedBatches(
       (method, request) =>
         this.#store(request.call, RESULTS.value, { kind: 'log', of: [request] }, () =>
@@ -184,6 +186,16 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
   #pass<T>(need: Need, call: () => Promise<T>, place?: ConsumerPlace): Promise<T> {
     if (this.#takeOver.isOver) return this.#gate.pass(need, call);
     return this.#takeOver.hold(() => this.#gate.pass(need, call), place);
+  }
+
+  /** A named group is refused only after a round, because its lock may be due, or its release may be waiting on another node. */
+  async #acquire(locks: GroupLocks, request: AcquireRequest): Promise<AcquiredLock | undefined> {
+    const lock = await locks.acquire(request);
+    if (lock !== undefined || request.group === undefined) return lock;
+    await this.expiryRounds.awaitNext(request.signal);
+    // The locks that have waited for the same round end first.
+    await nextTurn();
+    return locks.acquire(request);
   }
 
   /** Runs a call that stores messages once, and in the order of its node's calls. */

@@ -39,6 +39,7 @@ export class TrackedLocks implements GroupLocks {
   }
 
   async renew(lock: GroupLock, lockMs: number): Promise<number> {
+    if (!(lockMs > 0)) return this.#locks.renew(lock, lockMs).finally(() => this.forget(lock));
     const endsAt = await this.#locks.renew(lock, lockMs);
     const held = this.#held.get(lock.id);
     if (held !== undefined) this.track({ ...held, endsAt });

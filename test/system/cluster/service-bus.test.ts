@@ -7,6 +7,7 @@ import { SystemClock } from '../../../src/base/clock.js';
 import { deferred } from '../../../src/base/deferred.js';
 import { MovableClock } from '../../../src/base/movable-clock.js';
 import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
+import { HolderChecks } from '../../../src/cluster/holder-checks.js';
 import { of } from '../../../src/transport/amqp10/types/value.js';
 import { WirePeer } from '../../interop/service-bus/wire-peer.js';
 import { emulatorConnectionString } from '../../support/clients/service-bus.js';
@@ -134,6 +135,27 @@ describe.skipIf(natsMissing !== undefined)('Service Bus in a cluster', () => {
     await expect(receiver.renewSessionLock()).rejects.toMatchObject({ code: 'SessionLockLost' });
     leader.resolve(undefined);
     expect(await completed).toMatchObject({ code: 'SessionLockLost' });
+  });
+
+  it('frees an expired session when its receiver closes, although the leader has yet to end the lock', async () => {
+    const checks = vi.spyOn(HolderChecks.prototype, 'causeOfExpiry');
+    onTestFinished(() => checks.mockRestore());
+    checks.mockReturnValue(new Promise(() => undefined));
+    await adminOn(0).createQueue('overdue', { requiresSession: true, lockDuration: 'PT1M' });
+    const options = { maxAutoLockRenewalDurationInMs: 0 };
+    for (const node of NODES) {
+      const sessionId = `session-${node}`;
+      await clientOn(node).createSender('overdue').sendMessages({ body: node, sessionId });
+      const first = await clientOn(node).acceptSession('overdue', sessionId, options);
+      const [message] = await first.receiveMessages(1);
+      await advance(2 * MINUTE_MS);
+      await first.close();
+      const second = await clientOn(node + 1).acceptSession('overdue', sessionId, options);
+      const [again] = await second.receiveMessages(1);
+      expect(again).toMatchObject({ body: node, deliveryCount: message!.deliveryCount! + 1 });
+      await second.completeMessage(again!);
+      await second.close();
+    }
   });
 
   it('gives a session to one receiver at a time, with its state and its deferred messages', async () => {

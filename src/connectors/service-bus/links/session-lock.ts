@@ -79,18 +79,27 @@ export class SessionLock {
     else this.#expire();
   }
 
-  /** Call it when the link has ended. An expired lock is left to the core, because releasing it would not count its deliveries. */
+  /** Call it when the link has ended. The client may accept the session again at once, so the lock's end counts as a call from now on. */
   release(after: Promise<unknown>): void {
     this.#timer?.cancel();
     this.#rewinds?.cancel();
-    const { sessions, context } = this.#peer;
-    this.released = after
-      .then(() => (this.#isLost ? undefined : this.#endpoint.client.broker.groupLocks.release(this.lock)))
+    const { sessions, context, shared } = this.#peer;
+    this.released = shared.leaseCalls
+      .run(this.lock.queue, () => after.then(() => this.#endLock()))
       .catch((error: unknown) =>
         context.log.debug('Failed to release a session; its lock will expire', { error }),
       )
       .finally(() => sessions.get(this.lock.group) === this && sessions.delete(this.lock.group));
     this.#peer.track(this.released);
+  }
+
+  /** A cluster's leader may not have ended an expired lock yet. Releasing that lock would not count its deliveries, so it is renewed for no time. */
+  async #endLock(): Promise<void> {
+    const { groupLocks } = this.#endpoint.client.broker;
+    if (!this.#isLost) return groupLocks.release(this.lock);
+    await groupLocks.renew(this.lock, 0).catch((caught: unknown) => {
+      if (!isKind(caught, 'lease-lost')) throw caught;
+    });
   }
 
   /** Settlements are answered first. They may be waiting for a leader, and the JavaScript SDK would wait a minute on the ended link. */
