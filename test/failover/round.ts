@@ -13,13 +13,12 @@ const PREPARED_AT_ONCE = 12;
 
 let trials = 0;
 
-async function prepare(cluster: Cluster, one: Case, leaseMs: number, signal: AbortSignal) {
+async function createTrial(cluster: Cluster, one: Case, leaseMs: number, signal: AbortSignal) {
   const node = cluster.nodes[0]!;
   const name = `trial-${++trials}`;
   const client = await one.protocol.connect(node, signal);
   await client.create(name, { leaseMs, ...one.queue });
-  const trial = new Trial(one, { name, client, node, signal, leaseMs });
-  return { trial, call: await one.prepare(trial) };
+  return new Trial(one, { name, client, node, signal, leaseMs });
 }
 
 /** Returns the first error of each case that has failed. */
@@ -40,27 +39,25 @@ export async function runRound(
       errors.set(one, new Error(`${name} failed: ${String(cause)}`, { cause })),
     );
   };
-  try {
-    const prepared = new Map<Case, Awaited<ReturnType<typeof prepare>>>();
+  const prepareAll = async <T>(name: string, work: (one: Case) => T | Promise<T>): Promise<Map<Case, T>> => {
+    const results = new Map<Case, T>();
     const left = cases.values();
     const prepareRest = async (): Promise<void> => {
-      for (const one of left)
-        await step(one, 'The preparation', async () =>
-          prepared.set(one, await prepare(cluster, one, leaseMs, signal)),
-        );
+      for (const one of left) await step(one, name, async () => results.set(one, await work(one)));
     };
     await Promise.all(Array.from({ length: PREPARED_AT_ONCE }, prepareRest));
-
+    return results;
+  };
+  try {
+    // No lease runs until every queue exists and the leader is known, so a slow machine uses up less of it.
+    const created = await prepareAll('The creation', (one) => createTrial(cluster, one, leaseMs, signal));
     const leader = await cluster.leader();
+    const prepared = await prepareAll('The preparation', (one) => one.prepare(created.get(one)!));
+
     leader.signal('SIGSTOP');
     const answered = new Set<Case>();
     const calls = cases.map((one) =>
-      step(one, 'The call', () =>
-        prepared
-          .get(one)!
-          .call()
-          .then(() => answered.add(one)),
-      ),
+      step(one, 'The call', () => prepared.get(one)!().then(() => answered.add(one))),
     );
     const local = calls.filter((_, i) => cases[i]!.waits === 'never');
     await Promise.race([Promise.all([...local, sleep(FROZEN_MS.min)]), sleep(FROZEN_MS.max)]);
@@ -74,9 +71,7 @@ export async function runRound(
     await Promise.all(calls);
 
     await Promise.all(
-      cases.map((one) =>
-        step(one, 'The check of the messages', () => prepared.get(one)!.trial.verify(cluster)),
-      ),
+      cases.map((one) => step(one, 'The check of the messages', () => created.get(one)!.verify(cluster))),
     );
     return errors;
   } finally {

@@ -35,6 +35,8 @@ export interface Limit {
   /** `deadline`: a lease outlasts its connection. `both`: it ends with either. */
   readonly leaseEndsWith: 'deadline' | 'connection' | 'both';
   readonly returns?: true;
+  /** How long one receive waits for a message that is due, if a short wait could change how its delivery ends. */
+  readonly pollMs?: number;
   /** Undefined for a log. */
   readonly queueOf?: (name: string) => string;
   /** Creates what has the limit, and sends one message to it. */
@@ -148,8 +150,11 @@ const stompLimit: Limit = {
   },
 };
 
+/** After an empty receive, the SDK closes its link unless it reads an answer within 200 ms. That loses a session, or a delivery on its way. */
+const serviceBusLimit: Limit = { ...limitOf(serviceBus, 'service-bus'), pollMs: 60_000 };
+
 const sessionLimit: Limit = {
-  ...limitOf(serviceBus, 'service-bus'),
+  ...serviceBusLimit,
   name: 'Service Bus session',
   create: (node, name, leaseMs) =>
     withClient(serviceBus, node, async (client) => {
@@ -201,7 +206,7 @@ export const QUEUE_LIMITS: readonly Limit[] = [
   limitOf(sqsFifo, 'aws'),
   attemptLimit,
   pubSubLimit,
-  limitOf(serviceBus, 'service-bus'),
+  serviceBusLimit,
   sessionLimit,
   amqpLimit,
   quorumLimitOf(amqp10),

@@ -23,6 +23,8 @@ export const SHARE_LIMIT: Limit = {
   deliveries: 2,
   leaseEndsWith: 'both',
   returns: true,
+  // A response that comes a second after the fetch's wait has ended is unconfirmed, so its records may not count.
+  pollMs: 60_000,
   async create(node, name, leaseMs) {
     const wire = await wireTo(node);
     await wire.call('CreateTopics', 7, { topics: [{ name, numPartitions: 1, replicationFactor: 1 }] });

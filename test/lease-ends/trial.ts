@@ -8,6 +8,7 @@ const POLL_MS = 200;
 /** A single node's clock is moved past a lease. A cluster has no test clock, so its leases end in real time. */
 export const LEASE_MS = { alone: 240_000, cluster: 15_000 };
 const IDLE_ROUND_MS = 1_000;
+const ARRIVAL_MS_MAX = 120_000;
 const COUNTING_MS_MAX = 90_000;
 /** Pub/Sub's SDK and Service Bus's have short time limits, which a busier test process would miss. */
 const AT_ONCE = 8;
@@ -43,8 +44,19 @@ export class Trial {
 
   async hold(node: BrokerNode, options?: OpenOptions): Promise<Receiver> {
     const receiver = await this.open(node, options);
-    await until(`the message of ${this.limit.name}`, () => receiver.take(POLL_MS));
+    await this.take(receiver);
     return receiver;
+  }
+
+  /** Waits for the message, which is ready or soon will be. */
+  async take(receiver: Receiver): Promise<true> {
+    const { name, pollMs = POLL_MS } = this.limit;
+    // `until` counts at most a second of a long poll.
+    const endsAt = performance.now() + ARRIVAL_MS_MAX;
+    return until<true>(`the message of ${name}`, () => {
+      if (performance.now() > endsAt) throw new Error(`The message of ${name} has not arrived`);
+      return receiver.take(pollMs);
+    });
   }
 
   async failDeliveries(node: BrokerNode, count: number): Promise<void> {
@@ -94,8 +106,7 @@ export async function countLeft(
       const receiver = await trial.open(node).catch(unlessSessionIsLocked);
       if (receiver === undefined) return;
       // A receiver that closed while the message is on its way would use up a delivery.
-      const take = (): Promise<boolean> => receiver.take(POLL_MS);
-      if (await (state === 'ready' ? until('a ready message', take) : take())) {
+      if (await (state === 'ready' ? trial.take(receiver) : receiver.take(POLL_MS))) {
         active.push(trial);
         if (++trial.left > trial.limit.deliveries) throw new Error('The limit does not end the deliveries');
         await receiver.fail();

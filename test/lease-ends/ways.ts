@@ -128,10 +128,15 @@ const crashWhileWaiting =
     await cutWhenGone(scene, 'edge');
   };
 
+/** Resolves when the node has read what this process wrote to it before. */
+async function caughtUp(node: BrokerNode): Promise<void> {
+  await until(`an answer of ${node.name}`, () => node.get('/health'));
+}
+
 /** Receivers on the edge ask while the leader is frozen. `meanwhile` runs before it goes on, and `afterwards` gets their answers. */
 const askFrozenLeader =
   (
-    meanwhile: (trials: readonly Trial[]) => Promise<unknown>,
+    meanwhile: (asking: Pick<Scene, 'edge' | 'trials'>, taken: Promise<unknown>) => Promise<unknown>,
     afterwards: (taken: Promise<unknown>) => unknown,
   ) =>
   async ({ edge, leader, trials }: Scene): Promise<void> => {
@@ -139,7 +144,7 @@ const askFrozenLeader =
     leader.signal('SIGSTOP');
     const asking = trials.filter(({ error }) => error === undefined);
     const taken = Promise.allSettled(asking.map(({ receiver }) => receiver.take(0)));
-    await meanwhile(asking).finally(() => leader.signal('SIGCONT'));
+    await meanwhile({ edge, trials: asking }, taken).finally(() => leader.signal('SIGCONT'));
     await afterwards(taken);
     for (const trial of trials) trial.cut();
   };
@@ -239,9 +244,12 @@ export const WAYS: readonly Way[] = [
     place: 'a cluster',
     effect: 'does not count',
     end: askFrozenLeader(
-      async (trials) => {
+      async ({ edge, trials }, taken) => {
         await sleep(REACH_MS);
         for (const trial of trials) trial.cut();
+        // A delivery would count if the leader's answer reached the edge before the receiver's end.
+        await taken;
+        await caughtUp(edge);
         await sleep(REACH_MS);
       },
       () => sleep(REACH_MS),
@@ -254,7 +262,8 @@ export const WAYS: readonly Way[] = [
     effect: 'counts unless it is the last',
     appliesTo: isLog,
     end: askFrozenLeader(
-      () => sleep(LATE_MS),
+      // The response is late by the edge's clock, which starts when it reads the fetch.
+      ({ edge }) => caughtUp(edge).then(() => sleep(LATE_MS)),
       (taken) => taken,
     ),
   },
