@@ -85,10 +85,7 @@ export class ThreadSocket extends Duplex {
   onData(chunk: Buffer): void {
     this.bytesRead += chunk.length;
     this.#uncreditedBytes += chunk.length;
-    // `push` would do the same, and then schedule a read that this stream does not need.
-    if (this.readableFlowing === true && this.readableLength === 0) this.emit('data', chunk);
-    else if (!this.push(chunk)) return;
-    this._read();
+    if (this.push(chunk)) this._read();
   }
 
   onEnded(): void {
