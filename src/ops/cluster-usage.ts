@@ -1,3 +1,4 @@
+import { residentBytes } from '../base/memory/usage.js';
 import { realTime, type Clock } from '../base/clock.js';
 import type { Connector } from '../connectors/kit/connector.js';
 import type { NodeBus } from '../core/ports/node-bus.js';
@@ -36,6 +37,6 @@ export class ClusterUsage {
 
   #own(): NodeUsage {
     const connections = this.#parts.connectors.reduce((sum, one) => sum + one.status().connections, 0);
-    return { connections, memoryBytes: process.memoryUsage.rss() };
+    return { connections, memoryBytes: residentBytes() };
   }
 }

@@ -1,3 +1,4 @@
+import { residentBytes } from '../base/memory/usage.js';
 import type { Holding, MemoryAccount } from '../base/memory/account.js';
 import { inSlices } from '../base/slices.js';
 import type { Json } from './api/responses/json.js';
@@ -21,7 +22,7 @@ export async function reportMemory(account: MemoryAccount): Promise<Json<'Memory
       holders = [...holders, holding].sort((a, b) => b.bytes - a.bytes).slice(0, HOLDERS_MAX);
   });
   return {
-    residentBytes: process.memoryUsage.rss(),
+    residentBytes: residentBytes(),
     parts: listParts(account),
     holders,
     actions: account.recentActions.toReversed(),

@@ -1,4 +1,5 @@
 import { monitorEventLoopDelay, type IntervalHistogram } from 'node:perf_hooks';
+import { memoryUsage } from '../base/memory/usage.js';
 import { clusterHealthMetrics } from './cluster-health-metrics.js';
 import type { ClusterPartition, ClusterStatus } from './cluster-status.js';
 import type { MetricName, MetricSet } from './metric-set.js';
@@ -134,7 +135,7 @@ export function processMetrics(metrics: MetricSet, delay: IntervalHistogram, ver
     },
   );
   metrics.gauge('process_memory_bytes', 'Memory used by the process in bytes, by kind.', () => {
-    const { rss, heapUsed, external, arrayBuffers } = process.memoryUsage();
+    const { rss, heapUsed, external, arrayBuffers } = memoryUsage();
     return Object.entries({ rss, heap_used: heapUsed, external, array_buffers: arrayBuffers }).map(
       ([kind, value]) => ({
         labels: { kind },

@@ -1,3 +1,4 @@
+import { residentBytes } from '../base/memory/usage.js';
 import { inSlices } from '../base/slices.js';
 import type { BrokerStats } from '../core/broker.js';
 import type { Broker } from '../core/broker-api.js';
@@ -55,7 +56,7 @@ export async function overviewOf(
     connections: Object.fromEntries(
       sources.connectors().map((connector) => [connector.name, connector.status().connections]),
     ),
-    memoryBytes: process.memoryUsage.rss(),
+    memoryBytes: residentBytes(),
     store: { usedBytes, freeBytes },
     ...(resourceAlarm === undefined ? {} : { refuses: resourceAlarm }),
     ...(restartNeeded.length > 0 && { restartNeeded }),

@@ -1,3 +1,4 @@
+import { memoryUsage } from '../../base/memory/usage.js';
 import type { Clock } from '../../base/clock.js';
 import { memoryLimitBytes } from './memory-limit.js';
 import { thisProcess, type ProcessMemory } from './memory-release.js';
@@ -10,7 +11,7 @@ const GROWTH_BYTES_PER_MS = 1 << 20;
 const CHECK_MS_MIN = 20;
 
 function countAllocatedBytes(): number {
-  const { heapUsed, arrayBuffers } = process.memoryUsage();
+  const { heapUsed, arrayBuffers } = memoryUsage();
   return heapUsed + arrayBuffers;
 }
 

@@ -2,6 +2,7 @@ import { createRequire } from 'node:module';
 import { performance } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { residentBytes } from '../../base/memory/usage.js';
 import type { Clock } from '../../base/clock.js';
 
 const CHECK_MS = 5_000;
@@ -70,7 +71,7 @@ export function thisProcess(): ProcessMemory {
   let trim: (() => void) | undefined;
   const collectGarbage = (): void => (collect ??= loadCollector())();
   return {
-    residentBytes: () => process.memoryUsage.rss(),
+    residentBytes,
     utilization: () => {
       const { utilization } = performance.eventLoopUtilization(before);
       before = performance.eventLoopUtilization();

@@ -29,7 +29,7 @@ export const ioSettings = v.object({
     v.pipe(
       v.optional(whole(0, IO_THREADS_MAX)),
       v.description(
-        'Threads that accept connections, encrypt, and move bytes for the main thread. If it is not set, they start when 128 connections are open: ' +
+        'Threads that accept connections, encrypt, and move bytes for the main thread. 0 turns them off. If it is not set, they start when 128 connections are open: ' +
           "one for each core beyond two, and at most three. A container's CPU limit counts, and with less than 1 GiB of memory there are fewer.",
       ),
     ),

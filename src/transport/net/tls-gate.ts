@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { createServer, TLSSocket, type Server as TlsServer } from 'node:tls';
+import { createServer, TLSSocket, type PeerCertificate, type Server as TlsServer } from 'node:tls';
 import type { Clock, Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { logRefusal } from '../../base/refusal-log.js';
@@ -178,7 +178,8 @@ export function peerNameOf(socket: Socket, source: TlsSource | undefined): strin
   if (socket instanceof ForwardedSocket) return socket.certificateName;
   if (socket instanceof ThreadSocket) return socket.handshake?.certificateName;
   if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
-  const name: unknown = socket.getPeerCertificate().subject.CN;
+  // Node.js 20 calls a resumed session authorized although it had no certificate.
+  const name: unknown = (socket.getPeerCertificate() as Partial<PeerCertificate>).subject?.CN;
   // What follows a NUL would be read as the groups of a token.
   return typeof name === 'string' && name !== '' && !name.includes('\0') ? name : undefined;
 }

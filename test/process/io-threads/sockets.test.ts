@@ -18,6 +18,8 @@ import { closeOf, expectToCarry, HOST, startListener } from './listener.js';
 const MIB = 2 ** 20;
 /** More than the kernel's buffers of both ends take. */
 const FLOOD_BYTES = 48 * MIB;
+/** What one read of a socket returns. */
+const READ_BYTES_MAX = 64 * 1024;
 
 const authority = await TestAuthority.create();
 const [own, alice] = await Promise.all([authority.server(), authority.client('alice')]);
@@ -86,7 +88,7 @@ describe.each([0, 2])('with %i I/O threads', (count) => {
       await expect.poll(() => server.bytesRead).toBeGreaterThan(0);
       for (let i = 0; i < 50; i++) await pollThreadsOf([server]);
       expect(received).toBe(0);
-      expect(server.bytesRead).toBeLessThanOrEqual(256 * 1024);
+      expect(server.bytesRead).toBeLessThanOrEqual(THREAD_LIMITS.burstBytesMax + 3 * READ_BYTES_MAX);
       inputOf(server).set('quota', false);
       await closeOf(server);
       expect(received).toBe(FLOOD_BYTES);
@@ -154,6 +156,16 @@ describe.each([0, 2])('with %i I/O threads', (count) => {
     expect(String(await readAll(opened.server))).toBe('hello');
   });
 
+  it('finds no name in a resumed session that had no certificate', async () => {
+    const settings = tlsOf();
+    const { open, port } = await startListener(count, { tls: settings });
+    const first = dialTls(port);
+    const [[session]] = await Promise.all([once(first, 'session'), open(first)]);
+    const resumed = dialTls(port, { session });
+    const [{ server }] = await Promise.all([open(resumed), once(resumed, 'secureConnect')]);
+    expect([resumed.isSessionReused(), peerNameOf(server, settings.source)]).toEqual([true, undefined]);
+  });
+
   it("keeps the process's lowest version of TLS, and names the setting that refuses a client", async () => {
     const usual = tls.DEFAULT_MIN_VERSION;
     tls.DEFAULT_MIN_VERSION = 'TLSv1.3';
@@ -188,5 +200,35 @@ describe.each([0, 2])('with %i I/O threads', (count) => {
     await once(next.listen(port, HOST), 'listening');
     next.close();
     await expectToCarry(pair);
+  });
+});
+
+describe("an I/O thread's input", () => {
+  it('is read in a burst, so that a client may send and reset its connection before the main thread has a turn', async () => {
+    const { server, client } = await (await startListener(1)).open();
+    const bytes = THREAD_LIMITS.burstBytesMax / 2;
+    client.write(Buffer.alloc(bytes));
+    await expect.poll(() => server.bytesRead).toBe(bytes);
+  });
+
+  it('has one limit for the bursts of all connections, which a closed connection frees', async () => {
+    const { open } = await startListener(1);
+    const { inputWindowBytes, burstsBytesMax, burstBytesMax } = THREAD_LIMITS;
+    const pairs = await Promise.all(
+      Array.from({ length: (3 * burstsBytesMax) / burstBytesMax }, () => open()),
+    );
+    const readBytes = (): number => pairs.reduce((sum, { server }) => sum + server.bytesRead, 0);
+    for (const { client } of pairs) client.write(Buffer.alloc(2 * burstBytesMax));
+    await expect.poll(readBytes).toBeGreaterThanOrEqual(burstsBytesMax);
+    for (let i = 0; i < 50; i++) await pollThreadsOf([pairs[0]!.server]);
+    // The main thread's stream takes a read's worth before it pauses.
+    expect(readBytes()).toBeLessThanOrEqual(
+      burstsBytesMax + pairs.length * (inputWindowBytes + 2 * READ_BYTES_MAX),
+    );
+    for (const { server } of pairs) server.destroy();
+    const { server, client } = await open();
+    await pollThreadsOf([server]);
+    client.write(Buffer.alloc(burstBytesMax / 2));
+    await expect.poll(() => server.bytesRead).toBe(burstBytesMax / 2);
   });
 });

@@ -70,7 +70,8 @@ async function connect(endpoint: Endpoint, signal?: AbortSignal): Promise<PubSub
   const headers = endpoint.login
     ? { authorization: `Bearer ${endpoint.login.bearer ?? endpoint.login.token}` }
     : {};
-  const call = { retry: null, otherArgs: { headers } };
+  // A bundled publish leaves after a delay. If the client has been cut by then, the library rejects a promise that nobody can handle.
+  const call = { retry: null, isBundling: false, otherArgs: { headers } };
 
   const pulling = (subscription: string) => ({
     async take(max: number, waitMs: number) {

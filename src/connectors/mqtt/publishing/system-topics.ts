@@ -1,3 +1,4 @@
+import { residentBytes } from '../../../base/memory/usage.js';
 import { realTime, type Timer } from '../../../base/clock.js';
 import { inSlices } from '../../../base/slices.js';
 import { BrokerError } from '../../../core/errors.js';
@@ -124,7 +125,7 @@ export class SystemTopics {
       'subscriptions/count': sessions.reduce((sum, one) => sum + (one.subscriptions?.size ?? 0), 0),
       'shared_subscriptions/count': this.#shares.count,
       'retained messages/count': retained.count,
-      'heap/current': process.memoryUsage.rss(),
+      'heap/current': residentBytes(),
       'messages/received': traffic.packetsReceived,
       'messages/sent': traffic.packetsSent,
       'bytes/received': traffic.bytesReceived,

@@ -6,6 +6,9 @@ const HEAD_BYTES = 9;
 /** A turn with more than this is sent in several batches. A larger record has a batch of its own. */
 const BATCH_BYTES_MAX = 128 * 1024;
 
+/** One read of a socket returns no more, and parsers rely on that to keep their steps short. */
+const JOINED_BYTES_MAX = 64 * 1024;
+
 const NO_CONTENT = Buffer.alloc(0);
 
 interface PendingRecord {
@@ -60,7 +63,7 @@ export class BatchWriter {
   /** Like `add`, but extends the subject's last record if that was appended too. The kernel joins a busy reader's input in the same way. */
   append(kind: number, subject: number, chunk: Uint8Array): void {
     const open = this.#open.get(subject);
-    if (open !== undefined) {
+    if (open !== undefined && open.length + chunk.length <= JOINED_BYTES_MAX) {
       open.chunks.push(chunk);
       open.length += chunk.length;
       return;

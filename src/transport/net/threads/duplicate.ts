@@ -26,6 +26,8 @@ export async function duplicateSockets(descriptors: readonly number[]): Promise<
   const child = spawn(process.execPath, ['--eval', CHILD, String(descriptors.length)], {
     stdio: ['ignore', 'ignore', 'ignore', 'ipc', ...descriptors],
     env: {},
+    // Ctrl-C is not for the child.
+    detached: true,
     timeout: CHILD_MS_MAX,
     killSignal: 'SIGKILL',
   });

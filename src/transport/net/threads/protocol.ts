@@ -2,8 +2,15 @@
 import type { TlsCredentials, TlsSource } from '../tls-gate.js';
 
 export const THREAD_LIMITS = {
-  /** A thread stops reading a connection when this much of its input has not been consumed by the main thread. */
+  /** A thread may always read this much of a connection's input before the main thread has consumed it. */
   inputWindowBytes: 64 * 1024,
+  /**
+   * It reads on up to this much, as the main thread would in one turn. A client that sends and closes at once resets its connection when the
+   * first answer arrives, and what has not been read by then is lost.
+   */
+  burstBytesMax: 1024 * 1024,
+  /** What all connections of a thread together may have beyond their windows. */
+  burstsBytesMax: 8 * 1024 * 1024,
   /** The main thread reports consumed input in steps of this size. */
   creditBytes: 32 * 1024,
   /** A larger write is passed on in pieces, each when the kernel has taken the one before. */

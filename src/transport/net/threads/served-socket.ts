@@ -3,6 +3,7 @@ import { dialledName } from '../certificate-hosts.js';
 import { inputOf } from '../connection-input.js';
 import { isSecure, peerNameOf, type TlsGate } from '../tls-gate.js';
 import type { BatchWriter } from './batches.js';
+import { InputWindow, type Bursts } from './input-window.js';
 import { failureOf, Report, THREAD_LIMITS, type Failure, type Handshake } from './protocol.js';
 
 /** An I/O thread's side of one connection. It moves bytes, and the main thread decides everything else. */
@@ -14,19 +15,20 @@ export class ServedSocket {
   readonly #accepted: Socket;
   /** The decrypted socket, once there is one. */
   #socket: Socket;
-  #creditBytes: number = THREAD_LIMITS.inputWindowBytes;
+  readonly #window: InputWindow;
   #failure: Failure | null = null;
 
   /** The socket must be paused. */
   constructor(
     id: number,
     socket: Socket,
-    port: { gate: TlsGate | undefined; reports: BatchWriter },
+    port: { gate: TlsGate | undefined; reports: BatchWriter; bursts: Bursts },
     forget: () => void,
   ) {
     this.#id = id;
     this.#reports = port.reports;
     this.#gate = port.gate;
+    this.#window = new InputWindow(port.bursts);
     this.#forget = forget;
     this.#accepted = socket;
     this.#socket = socket;
@@ -44,11 +46,13 @@ export class ServedSocket {
     gate.admit(this.#accepted, (socket) => {
       if (socket !== this.#accepted) this.#reportCloseOf(socket);
       this.#socket = socket;
-      const handshake: Handshake | null = isSecure(socket)
-        ? { certificateName: peerNameOf(socket, gate.source), serverName: dialledName(socket) }
-        : null;
-      this.#reports.addJson(Report.admitted, this.#id, handshake);
-      this.#read();
+      try {
+        this.#reports.addJson(Report.admitted, this.#id, handshakeOf(socket, gate));
+        this.#read();
+      } catch (error) {
+        // What one client shows in its handshake must not end the thread.
+        socket.destroy(error as Error);
+      }
     });
   }
 
@@ -69,8 +73,8 @@ export class ServedSocket {
   }
 
   addCredit(): void {
-    this.#creditBytes += THREAD_LIMITS.creditBytes;
-    if (this.#creditBytes > 0) inputOf(this.#socket).waitFor(undefined);
+    this.#window.add(-THREAD_LIMITS.creditBytes);
+    if (!this.#window.isFull) inputOf(this.#socket).waitFor(undefined);
   }
 
   setTimeout(ms: number): void {
@@ -88,8 +92,8 @@ export class ServedSocket {
     socket.allowHalfOpen = true;
     socket.on('data', (chunk: Buffer) => {
       this.#reports.append(Report.data, this.#id, chunk);
-      this.#creditBytes -= chunk.length;
-      if (this.#creditBytes <= 0) inputOf(socket).waitFor('time-slice');
+      this.#window.add(chunk.length);
+      if (this.#window.isFull) inputOf(socket).waitFor('time-slice');
     });
     socket.on('end', () => this.#reports.add(Report.ended, this.#id));
     socket.on('timeout', () => this.#reports.add(Report.timedOut, this.#id));
@@ -100,7 +104,13 @@ export class ServedSocket {
     socket.once('close', () => {
       if (socket !== this.#socket) return;
       this.#forget();
+      this.#window.close();
       this.#reports.addJson(Report.closed, this.#id, this.#failure);
     });
   }
+}
+
+function handshakeOf(socket: Socket, { source }: TlsGate): Handshake | null {
+  if (!isSecure(socket)) return null;
+  return { certificateName: peerNameOf(socket, source), serverName: dialledName(socket) };
 }

@@ -90,9 +90,12 @@ export class ThreadSocket extends Duplex {
 
   onEnded(): void {
     this.#hasInputEnded = true;
-    this.push(null);
-    // Emits `end` if nothing is buffered, also while nobody reads.
-    this.read(0);
+    // As on a local socket, the end comes a turn after the last input. Node's HTTP server answers no request after it.
+    setImmediate(() => {
+      this.push(null);
+      // Emits `end` if nothing is buffered, also while nobody reads.
+      this.read(0);
+    });
   }
 
   onWritten(): void {

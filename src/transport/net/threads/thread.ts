@@ -45,6 +45,7 @@ const reports = new BatchWriter({
 });
 const ports = new Map<number, Port>();
 const sockets = new Map<number, ServedSocket>();
+const bursts = { bytes: 0 };
 let lastSocketId = 0;
 
 main.on('message', (batch: ArrayBuffer) => readBatch(batch, obey));
@@ -147,7 +148,7 @@ function accept(portId: number, gate: TlsGate | undefined, socket: Socket): void
   do lastSocketId = (lastSocketId + 1) >>> 0;
   while (sockets.has(lastSocketId));
   const id = lastSocketId;
-  sockets.set(id, new ServedSocket(id, socket, { gate, reports }, () => sockets.delete(id)));
+  sockets.set(id, new ServedSocket(id, socket, { gate, reports, bursts }, () => sockets.delete(id)));
   const { remoteAddress, remotePort, localAddress, localPort } = socket;
   const accepted: Accepted = { portId, remoteAddress, remotePort, localAddress, localPort };
   reports.addJson(Report.accepted, id, accepted);

@@ -1,5 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
+import { residentBytes } from '../../../../base/memory/usage.js';
 import { realTime } from '../../../../base/clock.js';
 import type { ServerContext } from '../../../kit/hosting/protocol.js';
 import type { ConnectionContext } from '../../connection/context.js';
@@ -21,14 +22,14 @@ export async function nodeUsage(
   const alarms = reports?.alarms() ?? broker.resourceAlarms();
   const { freeBytes = UNLIMITED, minFreeBytes = 0 } = storeSpace?.() ?? {};
   const files = (await openFiles()) ?? { used: connections.size, limit: COUNT_MAX };
-  const residentBytes = process.memoryUsage.rss();
+  const usedBytes = residentBytes();
   // The alarm watches stored state and not the whole process, so the limit is the size at which it would begin.
   const roomBytes = alarms.includes('memory') ? 0 : Math.max(memory.limits.stored - memory.storedBytes, 1);
   return {
     uptime: realTime(clock).now() - ports.startedAt,
     processors: availableParallelism(),
-    mem_used: residentBytes,
-    mem_limit: Math.min(Math.round(residentBytes + roomBytes), UNLIMITED),
+    mem_used: usedBytes,
+    mem_limit: Math.min(Math.round(usedBytes + roomBytes), UNLIMITED),
     mem_alarm: alarms.includes('memory'),
     disk_free: freeBytes,
     disk_free_limit: minFreeBytes,
