@@ -70,8 +70,9 @@ async function connect(endpoint: Endpoint, signal?: AbortSignal): Promise<PubSub
   const headers = endpoint.login
     ? { authorization: `Bearer ${endpoint.login.bearer ?? endpoint.login.token}` }
     : {};
+  const call = { retry: null, otherArgs: { headers } };
   // A bundled publish leaves after a delay. If the client has been cut by then, the library rejects a promise that nobody can handle.
-  const call = { retry: null, isBundling: false, otherArgs: { headers } };
+  const unbundled = { ...call, isBundling: false };
 
   const pulling = (subscription: string) => ({
     async take(max: number, waitMs: number) {
@@ -131,7 +132,7 @@ async function connect(endpoint: Endpoint, signal?: AbortSignal): Promise<PubSub
             attributes: mapValues(attributes, String),
             orderingKey,
           }));
-        await lifetime.run(() => publisher.publish({ topic: topicOf(name), messages: encoded }, call));
+        await lifetime.run(() => publisher.publish({ topic: topicOf(name), messages: encoded }, unbundled));
       }
     },
     async consume(name, consuming = {}): Promise<Consumer<PubSubDelivery>> {

@@ -23,6 +23,10 @@ const messages = { messages: [{ body: '$secret' }] };
 const send = api('POST queues/$a/messages', messages);
 const queue = (name: string) => create('native-queue', { name });
 const filled = [queue('$a'), send];
+/** A queue without a consumer is a problem only after a minute. */
+const waitForConsumer = step('wait for a consumer', '', ({ scene }) =>
+  api('POST test/clock', { advanceMs: 60_000 }).run(scene.as('root')),
+);
 const append = api('POST logs/$a/events', messages);
 const logged = [create('native-log', { name: '$a' }), append];
 const alias = api('POST aliases', { alias: '$b', channel: '$a' });
@@ -70,9 +74,10 @@ export const ADMIN_API: Protocol = {
     guarded('any $a', failing(/HTTP 404/, api('GET cluster?channel=$a')), ...filled),
     administered(failing(/HTTP 404/, api('POST cluster/finalize'))),
     guarded('read polymq.metrics', api('GET /metrics'), ...filled),
-    ...['channels', 'queues', 'resources', 'topology', 'problems'].map((path) =>
+    ...['channels', 'queues', 'resources', 'topology'].map((path) =>
       filtered('any $a', api(`GET ${path}`), ...filled),
     ),
+    filtered('any $a', api('GET problems'), ...filled, waitForConsumer),
     filtered('any $a EventsStore', api('GET logs'), ...logged),
     filtered('any $a', api('GET /v1/stats/queues'), ...filled),
     filtered('any $a EventsStore', api('GET /v1/stats/events_stores'), ...logged),

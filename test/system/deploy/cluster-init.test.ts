@@ -238,8 +238,8 @@ describe('the NATS settings of cluster init', () => {
     return settings.filter((setting) => !OWN.test(setting)).sort();
   }
 
-  it("are those of the chart's guide", () => {
-    const guide = /```conf\n(.*?)```/s.exec(read(deploy, 'README.md'))![1]!;
+  it('are those of the manual', () => {
+    const guide = /```conf\n(.*?)```/s.exec(read(deploy, '../docs/reference/own-nats.md'))![1]!;
     const written = settingsOf(read(first, 'nats.conf')).filter((line) => !line.startsWith('system_account'));
     expect(settingsOf(guide.replaceAll('"$SYS"', 'SYS'))).toEqual(written);
   });

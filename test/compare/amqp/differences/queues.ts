@@ -1,3 +1,4 @@
+import { AMQP_LIMITS } from '../../../../src/connectors/amqp/config.js';
 import type { Difference, View } from '../../suite.js';
 import { mapLines } from '../../views.js';
 import { stepsOf, type Step } from '../steps.js';
@@ -34,6 +35,22 @@ function mayBeFull(seen: Seen, queue: string, coming: number): boolean {
     settingsOf(seen, queue, 'max-length').some((limit) => volume >= Number(limit)) ||
     settingsOf(seen, queue, 'max-length-bytes').some((limit) => 4 * (volume + 1) > Number(limit)) ||
     (isLimited(seen, queue) && has(seen, queue, 'dead-letter-strategy'))
+  );
+}
+
+/** Whether Polymq alone has refused messages for a limited queue, all behind a body that uses up a consumer's window. */
+function isRefusedBehindLargeBody(seen: Seen): boolean {
+  const last = seen.steps.at(-1)!;
+  if (last.do !== 'publish' || (last.messages[0]?.padding ?? 0) < AMQP_LIMITS.consumerWindowBytes)
+    return false;
+  const behind = last.messages.slice(1).map(({ body }) => `publish ${body}`);
+  const refused = refusedOnlyIn(seen.polymq, seen.reference);
+  const hasConsumer = (queue: string): boolean =>
+    stepsOf(seen.steps, 'consume').some((one) => one.queue === queue);
+  return (
+    refused.length > 0 &&
+    refused.every((name) => behind.includes(name)) &&
+    queuesOf(seen).some((queue) => isLimited(seen, queue) && hasConsumer(queue))
   );
 }
 
@@ -93,6 +110,13 @@ export const QUEUE_DIFFERENCES: readonly Difference<Step>[] = [
       'RabbitMQ refuses publishes only after the limit has been passed, by a number that depends on timing, and until a fifth of it is free.',
     documented: 'With `reject-publish`, a quorum queue refuses exactly what exceeds its limit',
     explains: differsAtLimit,
+  },
+  {
+    name: 'a consumer makes no room while a large delivery is being written',
+    reason:
+      'It may have stopped reading. Over TCP on loopback the write ends at once, but with TLS or I/O threads it ends in a later turn.',
+    documented: 'a consumer that has more than 1 MiB of unwritten deliveries makes no room for publishers',
+    explains: isRefusedBehindLargeBody,
   },
   {
     name: "a get's count of a quorum queue leaves out what then expires",
