@@ -52,7 +52,8 @@ export default class CountReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly Failure[]): void {
     printSlowest(modules);
     const counts: Counts = { passed: 0, failed: unhandledErrors.length, skipped: 0 };
-    for (const error of unhandledErrors) console.log(`Failed: an unhandled error: ${reasonOf(error)}`);
+    for (const reason of new Set(unhandledErrors.map(reasonOf)))
+      console.log(`Failed: an unhandled error: ${reason}`);
     for (const module of modules) {
       const skippedBefore = counts.skipped;
       for (const test of module.children.allTests()) {
