@@ -1,7 +1,7 @@
 // The whole broker with real clients, while its I/O threads die.
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { amqp } from '../../rig/clients/amqp.js';
-import type { Protocol } from '../../rig/clients/client.js';
+import type { Client, Protocol } from '../../rig/clients/client.js';
 import { PROTOCOLS } from '../../rig/clients/index.js';
 import { metricsOf, startServer } from '../../support/broker/server.js';
 import { watchWorkers } from './listener.js';
@@ -16,7 +16,7 @@ async function start(threads: number) {
     },
   });
   onTestFinished(() => server.stop(0));
-  const connect = async (protocol: Protocol) => {
+  const connect = async <C extends Client>(protocol: Protocol<C>): Promise<C> => {
     const client = await protocol.connect({ port: (name) => server.address(name).port });
     onTestFinished(() => client.cut());
     return client;
@@ -74,8 +74,8 @@ describe('a broker whose I/O threads die', () => {
   it('does not count the deliveries that their consumers held', async () => {
     const { connect, killThreads } = await start(1);
     const first = await connect(amqp);
-    await first.create('dead');
-    await first.create('jobs', { deadLetter: { name: 'dead', maxDeliveries: 1 } });
+    const oneDelivery = { 'x-queue-type': 'quorum', 'x-delivery-limit': 0 };
+    await first.channel.assertQueue('jobs', { arguments: oneDelivery });
     await first.send('jobs', [{ body: 'job' }]);
     expect(await (await first.consume('jobs')).take(1, 60_000)).toHaveLength(1);
     await killThreads();
