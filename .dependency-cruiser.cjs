@@ -292,7 +292,9 @@ module.exports = {
       name: 'resolvable',
       severity: 'error',
       // These programs run from a folder into which `npm run test:setup` installs their packages, or from a copy of an example.
-      from: { pathNot: '^test/system/(clients/kafka/schema-registry/node|examples/applications/rounds)/' },
+      from: {
+        pathNot: '^test/system/(other-languages/kafka/schema-registry/node|examples/applications/rounds)/',
+      },
       // `/// <reference types="node" />` is not a module.
       to: { couldNotResolve: true, pathNot: '^node$' },
     },

@@ -43,43 +43,44 @@ const ALONE = '{src,test}/**/*.alone.test.ts';
 /** Tests that replace a module of the product, which vitest can do only if it loads the sources itself. */
 const MOCKED = 'test/**/*.mocked.test.ts';
 /** Every protocol with a real client, and through a SIGKILL. */
-const CORE_CONFORMANCE = 'test/conformance/{drivers,durable}.test.ts';
-const FOREIGN_CLIENTS = 'test/system/clients/**/*.test.ts';
+const CORE_RULES = 'test/connector-rules/{drivers,durable}.test.ts';
+const OTHER_LANGUAGES = 'test/system/other-languages/**/*.test.ts';
 /** These add the example connector to the product, so they can share a process only with each other. */
 const WITH_EXAMPLE = [
-  'conformance/**/*',
+  'connector-rules/**/*',
   'process/connectors/{moved-messages,route-costs,route-ends,routed-messages,routes}',
   'system/{browser,cluster}/conformance',
   'system/cluster/{eventbridge,moving-routes,repeated-definitions,route-ends,without-controller,workers}',
 ].map((name) => `test/${name}.test.ts`);
 /** These start servers or programs, and change nothing in their own process. */
 const SERVERS = [
-  'test/system/{browser,cluster,deploy,examples,nats,shells,store}/*.test.ts',
+  'test/deploy/files/*.test.ts',
+  'test/system/{browser,cluster,examples,nats,shells,store}/*.test.ts',
   'test/process/{cli,store}/*.test.ts',
 ];
 const TUTORIAL = 'test/manual/tutorial.test.ts';
-const CLUSTER_FAULTS = 'test/fault/cluster/**/*.test.ts';
+const HOST_FAULTS = 'test/cluster-faults/hosts/**/*.test.ts';
 
 /** Small files that take long, the longest first. */
 const LONG = [
   'explorer/explorer',
   'system/kits/kits',
   'rights/rights',
-  'fault/ledgers/ledgers',
+  'crash/ledgers/ledgers',
   'compare/kafka/kafka',
   'compare/amqp/amqp',
   'compare/mqtt/mqtt',
-  'fault/kill',
+  'crash/kill',
   'system/isolation',
   'process/leftovers/leftovers',
   'system/cluster/node-life',
   'system/cluster/released-store',
   'fuzz/parsers',
-  'install/package',
-  'system/deploy/image-build',
-  'system/clients/amqp/migration/migration',
-  'system/clients/amqp/clients',
-  'system/clients/kafka/clients',
+  'deploy/install/package',
+  'deploy/files/image-build',
+  'system/other-languages/amqp/migration/migration',
+  'system/other-languages/amqp/clients',
+  'system/other-languages/kafka/clients',
 ].map((name) => `test/${name}.test.ts`);
 
 /** In a fresh clone vitest begins with the largest files: those would come last, and leave a core idle. */
@@ -125,16 +126,16 @@ export default defineConfig({
       {
         name: 'fast:unit',
         ...quick,
-        include: ['{src,web}/**/*.test.ts', 'test/{contract,repository,rig}/**/*.test.ts'],
+        include: ['{src,web}/**/*.test.ts', 'test/{interfaces,repository,support}/**/*.test.ts'],
         exclude: [ALONE, ...SLOW_UNITS],
         isolate: false,
       },
-      { name: 'fast:conformance', ...real, include: [CORE_CONFORMANCE], isolate: false },
+      { name: 'fast:conformance', ...real, include: [CORE_RULES], isolate: false },
       { name: 'fast:upgrade', ...real, include: ['test/upgrade/**/*.test.ts'], isolate: false },
       {
         name: 'fast:clients',
         ...clients,
-        include: ['test/{interop,cross}/**/*.test.ts'],
+        include: ['test/clients/**/*.test.ts'],
         exclude: [ALONE, MOCKED, ...SLOW_CLIENTS],
       },
       // They run before the tests that start many processes, which would use up the real time that a transform is allowed.
@@ -143,7 +144,7 @@ export default defineConfig({
         name: 'system:conformance',
         ...inMemory,
         include: WITH_EXAMPLE,
-        exclude: [CORE_CONFORMANCE, ...HEAVY],
+        exclude: [CORE_RULES, ...HEAVY],
         isolate: false,
       },
       { name: 'system:explorer', ...real, include: ['test/explorer/**/*.test.ts'] },
@@ -151,8 +152,8 @@ export default defineConfig({
       {
         name: 'system:disk',
         ...real,
-        include: ['test/fault/**/*.test.ts', TUTORIAL],
-        exclude: [ALONE, MOCKED, CLUSTER_FAULTS, ...HEAVY],
+        include: ['test/crash/**/*.test.ts', TUTORIAL],
+        exclude: [ALONE, MOCKED, ...HEAVY],
         isolate: false,
       },
       { name: 'system:rights', ...inMemory, include: ['test/rights/**/*.test.ts'] },
@@ -161,8 +162,8 @@ export default defineConfig({
         name: 'system:process',
         ...inMemory,
         ...asReleased,
-        include: ['test/{fuzz,install,process,system}/**/*.test.ts', ALONE],
-        exclude: [FOREIGN_CLIENTS, MOCKED, ...WITH_EXAMPLE, ...SERVERS, ...HEAVY],
+        include: ['test/{deploy/install,fuzz,process,system}/**/*.test.ts', ALONE],
+        exclude: [OTHER_LANGUAGES, MOCKED, ...WITH_EXAMPLE, ...SERVERS, ...HEAVY],
       },
       {
         name: 'system:servers',
@@ -174,7 +175,7 @@ export default defineConfig({
       {
         name: 'system:clients',
         ...clients,
-        include: [FOREIGN_CLIENTS, ...SLOW_CLIENTS],
+        include: [OTHER_LANGUAGES, ...SLOW_CLIENTS],
         exclude: [ALONE, ...HEAVY],
       },
       {
@@ -193,25 +194,29 @@ export default defineConfig({
         ...real,
         ...asReleased,
         include: HEAVY,
-        exclude: [FOREIGN_CLIENTS, MOCKED, CLUSTER_FAULTS],
+        exclude: [OTHER_LANGUAGES, MOCKED, HOST_FAULTS],
       },
-      { name: 'extended:clients', ...clients, include: HEAVY.filter((files) => files.includes('/clients/')) },
+      {
+        name: 'extended:clients',
+        ...clients,
+        include: HEAVY.filter((files) => files.includes('/other-languages/')),
+      },
       {
         name: 'extended:hosts',
         ...hosts,
-        include: HEAVY.filter((files) => files.includes('/fault/cluster/')),
+        include: HEAVY.filter((files) => files.includes('/cluster-faults/')),
       },
       { name: 'manual:pages', ...real, include: ['test/manual/pages.test.ts'] },
-      { name: 'faults:failover', ...hosts, include: ['test/{failover,lease-ends}/*.test.ts'] },
-      { name: 'faults:cluster', ...hosts, include: [CLUSTER_FAULTS], exclude: HEAVY },
+      { name: 'faults:failover', ...hosts, include: ['test/cluster-faults/{failover,lease-ends}/*.test.ts'] },
+      { name: 'faults:cluster', ...hosts, include: [HOST_FAULTS], exclude: HEAVY },
       {
         name: 'kubernetes:chart',
         ...hosts,
         testTimeout: 1_200_000,
         hookTimeout: 1_200_000,
-        include: ['test/kubernetes/*.test.ts'],
+        include: ['test/deploy/kubernetes/*.test.ts'],
       },
-      { name: 'terraform:providers', ...real, include: ['test/terraform/**/*.test.ts'] },
+      { name: 'terraform:providers', ...real, include: ['test/deploy/terraform/**/*.test.ts'] },
     ].map((test) => ({
       test,
       plugins: POLYMQ_TEST_BUILT === '1' && !test.name.endsWith(':mocked') ? [builtModules] : [],

@@ -9,14 +9,14 @@ const needsDist = !process.argv.some((argument) => /^--(agree|build|help|publish
 if (needsDist && !isBuilt() && !compile()) process.exit(1);
 
 // The load generators run as plain JavaScript, so that no loader shares their core. The core measurements import src/.
-const entryPoints = ['bench', 'src', 'test/rig/history'].flatMap((folder) =>
+const entryPoints = ['bench', 'src', 'test/support/history'].flatMap((folder) =>
   readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
     .filter((name) => /\.[jt]s$/.test(name) && !/\.(test|d)\.ts$/.test(name))
     .map((name) => join(root, folder, name)),
 );
 // The minimal AMQP 1.0 and Kafka clients are those of the tests.
 for (const name of ['amqp10-wire.ts', 'amqp10-links.ts', 'kafka-wire.ts'])
-  entryPoints.push(join(root, 'test/support/clients', name));
+  entryPoints.push(join(root, 'test/support/protocol-helpers', name));
 entryPoints.push(join(root, 'scripts/build-release.ts'), join(root, 'test/support/harness/free-port.ts'));
 entryPoints.push(join(root, 'scripts/formatted.ts'));
 const outdir = join(root, '.cache/bench/build');

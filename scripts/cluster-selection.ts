@@ -7,7 +7,7 @@ function files(folder: string, names: readonly string[]): string[] {
 
 /** These run through the node that leads no partition. */
 export const SHORT_RUN = [
-  ...files('cross', [
+  ...files('clients/cross-protocol', [
     'admin/delete-if-empty',
     'any-to-any',
     'problems/timer',
@@ -18,18 +18,18 @@ export const SHORT_RUN = [
     'namespaces/aws',
     'namespaces/pubsub',
   ]),
-  ...files('interop/amqp', [
+  ...files('clients/amqp', [
     'acknowledgements',
-    'completeness',
     'delayed-exchange',
     'delivery-order',
     'dialect',
+    'fan-out-users-and-counts',
     'policies',
     'rabbitmq-version',
     'streams',
     'transactions',
   ]),
-  ...files('interop/aws', [
+  ...files('clients/aws', [
     'move-tasks',
     'query-protocol',
     'redelivery',
@@ -41,7 +41,7 @@ export const SHORT_RUN = [
     'sqs-sdk',
     'triggers',
   ]),
-  ...files('interop/gcp', [
+  ...files('clients/gcp', [
     'exactly-once',
     'lifecycle',
     'messages',
@@ -51,9 +51,9 @@ export const SHORT_RUN = [
     'schemas',
     'streaming-pull',
   ]),
-  ...files('interop/kafka', ['groups', 'records', 'schema-registry/api']),
-  ...files('interop/mqtt', ['exchange']),
-  ...files('interop/native', [
+  ...files('clients/kafka', ['groups', 'records', 'schema-registry/api']),
+  ...files('clients/mqtt', ['exchange']),
+  ...files('clients/native', [
     'cloud-events',
     'downstream',
     'events-store',
@@ -64,10 +64,10 @@ export const SHORT_RUN = [
     'rest',
     'stream-queue-message',
   ]),
-  ...files('interop/service-bus', ['administration', 'messaging', 'routing']),
-  ...files('interop/stomp', ['stomp']),
-  ...files('interop/messages', ['messages']),
-  ...files('interop/security', [
+  ...files('clients/service-bus', ['administration', 'messaging', 'routing']),
+  ...files('clients/stomp', ['stomp']),
+  ...files('clients/messages', ['messages']),
+  ...files('clients/security', [
     'access-amqp',
     'access-api',
     'access-aws',
@@ -75,33 +75,33 @@ export const SHORT_RUN = [
     'access-pubsub',
     'users',
   ]),
-  ...files('interop/teams', ['groups', 'owners', 'shared-resources']),
-  ...files('system/clients/security', ['tls']),
+  ...files('clients/teams', ['groups', 'owners', 'shared-resources']),
+  ...files('system/other-languages/security', ['tls']),
 ];
 
 /** What CI runs of them, with `--sample`: the deliveries of every protocol, declared resources and users. */
 export const SAMPLE_RUN = [
-  ...files('cross', ['resources']),
-  ...files('interop/aws', ['sns-fifo', 'sqs-sdk']),
-  ...files('interop/gcp', ['exactly-once', 'streaming-pull']),
-  ...files('interop/kafka', ['records']),
-  ...files('interop/mqtt', ['exchange']),
-  ...files('interop/native', ['events-store', 'queues']),
-  ...files('interop/service-bus', ['messaging']),
-  ...files('interop/security', ['users']),
+  ...files('clients/cross-protocol', ['resources']),
+  ...files('clients/aws', ['sns-fifo', 'sqs-sdk']),
+  ...files('clients/gcp', ['exactly-once', 'streaming-pull']),
+  ...files('clients/kafka', ['records']),
+  ...files('clients/mqtt', ['exchange']),
+  ...files('clients/native', ['events-store', 'queues']),
+  ...files('clients/service-bus', ['messaging']),
+  ...files('clients/security', ['users']),
 ];
 
 /** These run through a load balancer, so that a producer and its consumer are on different nodes, and with AMQP's queues spread. */
 export const SAMPLE_BALANCED_RUN = [
-  ...files('cross', ['any-to-any']),
-  ...files('interop/amqp', ['management-clients']),
-  ...files('interop/amqp10', ['selectors']),
-  ...files('interop/stomp', ['stomp']),
+  ...files('clients/cross-protocol', ['any-to-any']),
+  ...files('clients/amqp', ['management-clients']),
+  ...files('clients/amqp10', ['selectors']),
+  ...files('clients/stomp', ['stomp']),
 ];
 
 /** With `--short`, RabbitMQ's recorded answers and the clients in other languages do so too. */
 export const SHORT_BALANCED_RUN = [
   ...SAMPLE_BALANCED_RUN,
-  ...files('interop/amqp', ['dialect', 'management-stats', 'others-bugs', 'policies', 'transactions']),
-  ...files('system/clients', ['amqp/clients', 'amqp10/clients', 'stomp/clients']),
+  ...files('clients/amqp', ['dialect', 'management-stats', 'policies', 'reported-elsewhere', 'transactions']),
+  ...files('system/other-languages', ['amqp/clients', 'amqp10/clients', 'stomp/clients']),
 ];

@@ -4,8 +4,8 @@
  * each protocol to the next.
  */
 import { randomBytes } from 'node:crypto';
-import { cleanUp } from '../test/cross/wires/clean-up.js';
-import { exchange } from '../test/cross/wires/exchange.js';
+import { cleanUp } from '../test/clients/cross-protocol/wires/clean-up.js';
+import { exchange } from '../test/clients/cross-protocol/wires/exchange.js';
 import {
   channelsOf,
   CONSUMERS,
@@ -16,7 +16,7 @@ import {
   type Endpoints,
   type Message,
   type ProducerName,
-} from '../test/cross/wires/index.js';
+} from '../test/clients/cross-protocol/wires/index.js';
 import { showRoutes } from './demo-routes.js';
 
 const STEP_TIMEOUT_MS = 10_000;

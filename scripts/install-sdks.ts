@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, rmSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { dirname, join } from 'node:path';
-import { BUILD_ENVIRONMENT } from '../test/support/deploy/testing-examples.js';
+import { BUILD_ENVIRONMENT } from '../test/support/deploy-files/testing-examples.js';
 import {
   javaWith,
   javaWithAmqp10,

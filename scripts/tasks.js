@@ -5,17 +5,17 @@ import { compile, isBuilt, root } from './compile.js';
 
 const GROUPS = {
   fault: {
-    kills: 'test/fault/run.ts',
-    cluster: 'test/fault/cluster/run.ts',
-    kafka: 'test/fault/kafka/run.ts',
+    kills: 'test/crash/run.ts',
+    cluster: 'test/cluster-faults/hosts/run.ts',
+    kafka: 'test/crash/kafka/run.ts',
     simulation: 'test/simulation/run.ts',
-    'aws-fuzz': 'test/interop/aws/fuzz-run.ts',
+    'aws-fuzz': 'test/clients/aws/fuzz-run.ts',
   },
   generate: {
     settings: 'scripts/write-configuration-page.ts',
     openapi: 'scripts/write-openapi.ts',
     limits: 'scripts/write-limits-page.ts',
-    checks: 'test/interop/test-kit/resources/write-table.ts',
+    checks: 'test/clients/test-kit/resources/write-table.ts',
     kafka: 'scripts/generate-kafka.ts',
     aws: 'scripts/generate-aws-models.ts',
     crc: 'scripts/write-crc-module.ts',
@@ -24,11 +24,11 @@ const GROUPS = {
     screenshots: 'scripts/screenshots.ts',
   },
   record: {
-    amqp: 'test/interop/amqp/record-answers.ts',
-    amqp10: 'test/interop/amqp10/record-answers.ts',
-    stomp: 'test/interop/stomp/record-answers.ts',
-    shovels: 'test/interop/amqp/shovels/record-answers.ts',
-    kafka: 'test/interop/kafka/record-answers.ts',
+    amqp: 'test/clients/amqp/record-answers.ts',
+    amqp10: 'test/clients/amqp10/record-answers.ts',
+    stomp: 'test/clients/stomp/record-answers.ts',
+    shovels: 'test/clients/amqp/shovels/record-answers.ts',
+    kafka: 'test/clients/kafka/record-answers.ts',
     release: 'test/upgrade/record.ts',
   },
 };

@@ -7,7 +7,7 @@ import { report, skipSuite } from './counts.js';
 import { buildForTests, runVitest } from './vitest.js';
 
 /** The archive, the journals' contract, and every protocol with a real client. */
-const CORE = ['test/install/arm64', 'test/contract/journal', 'test/conformance/drivers'];
+const CORE = ['test/deploy/install/arm64', 'test/interfaces/journal', 'test/connector-rules/drivers'];
 /** The emulator is ten to twenty times slower. */
 const TIMEOUT_MS = 300_000;
 

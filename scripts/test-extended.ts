@@ -63,7 +63,7 @@ const SEARCHES: Readonly<Record<string, (seed: string) => Promise<Counts>>> = {
   'varied explorer': (seed) =>
     runScript('../test/explorer/run.ts', ['--seed', seed, '--minutes', '1', '--vary']),
   'varied amqp': (seed) => compare('amqp', seed, '--vary'),
-  'kills and parsers': (seed) => runSeeded(['test/fault/kill', 'test/fuzz/parsers'], seed),
+  'kills and parsers': (seed) => runSeeded(['test/crash/kill', 'test/fuzz/parsers'], seed),
 };
 
 /** The searches take turns, each with a random seed. None begins after the time is up. */
@@ -94,7 +94,7 @@ const PARTS: Readonly<Record<string, (args: readonly string[]) => Promise<Counts
   threads: (args) => runScript('test-threads.ts', args),
   'newest-node': (args) => runScript('test-nodes.ts', ['--newest', ...args]),
   arm64: (args) => runScript('test-arm64.ts', args),
-  azure: (args) => runScript('../test/system/clients/service-bus/vendor/run.ts', ['go', ...args]),
+  azure: (args) => runScript('../test/system/other-languages/service-bus/vendor/run.ts', ['go', ...args]),
   simulations: (args) => runScaled(true, args),
   manual: (pages) => runVitest(['--project=manual:pages'], { env: { POLYMQ_TEST_PAGES: pages.join(' ') } }),
   examples: (args) => runScript('test-examples.ts', args),

@@ -1,11 +1,11 @@
-// `npm run test:image [filters]`: builds both targets of the Dockerfile with Podman, and runs test/image against real containers.
+// `npm run test:image [filters]`: builds both targets of the Dockerfile with Podman, and runs test/deploy/image against real containers.
 // Each step has its own process and mount namespaces, so its processes and mounts end with it, also after Ctrl-C.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { CLIENTS, JARS, outputOf, PROJECT, run, WORKSPACE } from '../test/image/workspace.js';
+import { CLIENTS, JARS, outputOf, PROJECT, run, WORKSPACE } from '../test/deploy/image/workspace.js';
 import { report, type Counts } from './counts.js';
 import { installDebianPackages } from './debian-packages.js';
 
@@ -59,10 +59,10 @@ function installTools(): void {
   });
   if (outputOf('mvn', ['--version']) === '') return;
   const copy = ['dependency:copy-dependencies', `-DoutputDirectory=${JARS}`];
-  run('mvn', ['--quiet', '--batch-mode', '--file', join(PROJECT, 'test/image/pom.xml'), ...copy]);
+  run('mvn', ['--quiet', '--batch-mode', '--file', join(PROJECT, 'test/deploy/image/pom.xml'), ...copy]);
 }
 
-/** Runs a script of test/image in new namespaces, and tells whether it succeeded. */
+/** Runs a script of test/deploy/image in new namespaces, and tells whether it succeeded. */
 async function step(
   script: string,
   namespaces: readonly string[],
@@ -73,10 +73,14 @@ async function step(
   const node = ['sh', '-c', '"$@"; exit $?', 'sh', process.execPath, '--import', 'tsx'];
   // Two runs in one clone would share the storage, so the second one waits.
   const lock = ['--no-fork', join(WORKSPACE, 'lock')];
-  const child = spawn('flock', [...lock, 'unshare', ...unshare, ...node, `test/image/${script}`, ...args], {
-    cwd: PROJECT,
-    stdio: ['ignore', 'inherit', 'inherit'],
-  });
+  const child = spawn(
+    'flock',
+    [...lock, 'unshare', ...unshare, ...node, `test/deploy/image/${script}`, ...args],
+    {
+      cwd: PROJECT,
+      stdio: ['ignore', 'inherit', 'inherit'],
+    },
+  );
   const stop = (): boolean => child.kill('SIGKILL');
   process.on('SIGINT', stop).on('SIGTERM', stop);
   const [code] = (await once(child, 'close')) as [number | null];

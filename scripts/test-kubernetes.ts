@@ -1,4 +1,4 @@
-// `npm run test:kubernetes`: installs and changes the Helm chart on a real Kubernetes. See test/kubernetes/README.md.
+// `npm run test:kubernetes`: installs and changes the Helm chart on a real Kubernetes. See test/deploy/kubernetes/README.md.
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Command } from 'commander';

@@ -7,9 +7,9 @@ import { buildForTests, runVitest } from './vitest.js';
 const SHORT = [
   'src/app/process/v8-settings',
   'src/transport/',
-  'test/contract/journal',
-  'test/conformance/drivers',
-  'test/interop/security/tls-listeners',
+  'test/interfaces/journal',
+  'test/connector-rules/drivers',
+  'test/clients/security/tls-listeners',
   'test/process/io-threads/',
   'test/process/lifecycle/serve',
   'test/process/package/compile-cache',
@@ -17,9 +17,9 @@ const SHORT = [
 const CORE = [
   ...SHORT,
   'src/',
-  'test/cross/any-to-any',
+  'test/clients/cross-protocol/any-to-any',
   'test/process/package/testing-entry',
-  'test/contract/',
+  'test/interfaces/',
   'test/property/',
   'test/simulation/seeds-first-half',
 ];

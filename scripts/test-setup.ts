@@ -19,7 +19,7 @@ import {
   WINDOWS_NODE,
 } from '../test/support/harness/foreign.js';
 import { temporaryFolder } from '../test/support/harness/folder.js';
-import { RABBITMQ_4, rabbitMq4Installed } from '../test/interop/amqp/rabbitmq.js';
+import { RABBITMQ_4, rabbitMq4Installed } from '../test/clients/amqp/rabbitmq.js';
 import { buildCurrentNats } from './build-nats.js';
 import {
   buildRelease,

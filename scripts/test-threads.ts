@@ -4,14 +4,14 @@ import { buildForTests, runVitest } from './vitest.js';
 
 /** What `--short` runs: every protocol with a real client, TLS, stops, memory, and what counts as delivered. */
 const SHORT = [
-  'conformance/drivers',
-  'cross/memory-account',
-  'interop/amqp/stop-in-phases',
-  'interop/security/tls-listeners',
-  'lease-ends/write-buffer',
+  'connector-rules/drivers',
+  'clients/cross-protocol/memory-account',
+  'clients/amqp/stop-in-phases',
+  'clients/security/tls-listeners',
+  'cluster-faults/lease-ends/write-buffer',
   'process/lifecycle/drain',
 ].map((name) => `test/${name}.test.ts`);
-const ALL = ['test/interop', 'test/cross', 'test/process/lifecycle', 'test/system/isolation', ...SHORT];
+const ALL = ['test/clients', 'test/process/lifecycle', 'test/system/isolation', ...SHORT];
 
 const args = process.argv.slice(2);
 const filters = args.filter((arg) => arg !== '--short');

@@ -3,8 +3,8 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { upgrade } from '../test/fault/cluster/upgrade.js';
-import { clusterMissing } from '../test/rig/deployments/cluster.js';
+import { upgrade } from '../test/cluster-faults/hosts/upgrade.js';
+import { clusterMissing } from '../test/support/deployments/cluster.js';
 import { LATE_OPTIMIZATION } from '../test/support/harness/optimizer.js';
 import { buildRelease, RELEASE } from './build-release.js';
 import { report, skipSuite, type Counts } from './counts.js';

@@ -1,5 +1,5 @@
-import { History } from '../../test/rig/history/history.js';
-import type { Verdict } from '../../test/rig/history/violation.js';
+import { History } from '../../test/support/history/history.js';
+import type { Verdict } from '../../test/support/history/violation.js';
 
 const SENT = 1;
 const CONFIRMED = 2;

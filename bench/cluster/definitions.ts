@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { KafkaWireClient } from '../../test/support/clients/kafka-wire.js';
+import { KafkaWireClient } from '../../test/support/protocol-helpers/kafka-wire.js';
 import { SqsConnection } from '../client/sqs.js';
 import { createTopic } from '../kafka/light-client.js';
 import { expect } from '../load/job.js';

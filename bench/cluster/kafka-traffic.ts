@@ -1,7 +1,7 @@
 import { buildBatch } from '../../src/connectors/kafka/wire/batch/build.js';
 import { readBatchHeader, splitBatches } from '../../src/connectors/kafka/wire/batch/header.js';
 import { encodeAssignment, encodeSubscription } from '../../src/connectors/kafka/wire/consumer-protocol.js';
-import { KafkaWireClient } from '../../test/support/clients/kafka-wire.js';
+import { KafkaWireClient } from '../../test/support/protocol-helpers/kafka-wire.js';
 import { bodyText } from '../client/body.js';
 import { createTopic } from '../kafka/light-client.js';
 import { expect } from '../load/job.js';

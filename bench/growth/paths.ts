@@ -1,18 +1,18 @@
 // The ways that one message can take. None of them may cost more because the broker has other resources.
-import { amqp } from '../../test/rig/clients/amqp.js';
+import { amqp } from '../../test/support/uniform-clients/amqp.js';
 import type {
   Client as ProtocolClient,
   Consumer,
   Delivery,
   Endpoint,
   Protocol,
-} from '../../test/rig/clients/client.js';
-import { eventBridge } from '../../test/rig/clients/eventbridge.js';
-import { PROTOCOLS } from '../../test/rig/clients/index.js';
-import { pubSub } from '../../test/rig/clients/pubsub.js';
-import { serviceBus } from '../../test/rig/clients/service-bus.js';
-import { sns } from '../../test/rig/clients/sns.js';
-import { sqs } from '../../test/rig/clients/sqs.js';
+} from '../../test/support/uniform-clients/client.js';
+import { eventBridge } from '../../test/support/uniform-clients/eventbridge.js';
+import { PROTOCOLS } from '../../test/support/uniform-clients/index.js';
+import { pubSub } from '../../test/support/uniform-clients/pubsub.js';
+import { serviceBus } from '../../test/support/uniform-clients/service-bus.js';
+import { sns } from '../../test/support/uniform-clients/sns.js';
+import { sqs } from '../../test/support/uniform-clients/sqs.js';
 import { each, type Client } from './client.js';
 
 /** Takes one message along a path. It throws if the message has gone another way. */

@@ -1,6 +1,6 @@
 import { encodeMessage } from '../../src/transport/amqp10/message/build.js';
 import { NULL, of } from '../../src/transport/amqp10/types/value.js';
-import { WireClient } from '../../test/support/clients/amqp10-wire.js';
+import { WireClient } from '../../test/support/protocol-helpers/amqp10-wire.js';
 import { completionOf, manageEntity, PEEK_LOCK } from '../client/service-bus.js';
 import { each, type Client, type Kind, type Phase } from './client.js';
 

@@ -1,6 +1,6 @@
 // What the misbehaving clients share.
-import type { Client, Protocol } from '../../test/rig/clients/client.js';
-import { RawStomp } from '../../test/support/clients/raw-stomp.js';
+import type { Client, Protocol } from '../../test/support/uniform-clients/client.js';
+import { RawStomp } from '../../test/support/protocol-helpers/raw-stomp.js';
 import type { Scene } from './case.js';
 
 export function times<T>(count: number, make: (index: number) => T): T[] {

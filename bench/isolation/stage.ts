@@ -1,9 +1,9 @@
 import type { Profiler } from 'node:inspector';
 import { setPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import type { BrokerNode } from '../../test/rig/deployments/deployment.js';
-import { Program } from '../../test/rig/deployments/program.js';
-import { SingleProcess } from '../../test/rig/deployments/single-process.js';
+import type { BrokerNode } from '../../test/support/deployments/deployment.js';
+import { Program } from '../../test/support/deployments/program.js';
+import { SingleProcess } from '../../test/support/deployments/single-process.js';
 import { PRODUCT_FLAGS, productMain } from '../harness/paths.js';
 import { reserveCoreForEventLoop } from '../harness/process.js';
 import type { BystanderOptions, BystanderReport } from './bystander.js';

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { KafkaWireClient } from '../../test/support/clients/kafka-wire.js';
+import { KafkaWireClient } from '../../test/support/protocol-helpers/kafka-wire.js';
 import { BODY_BYTES } from '../client/body.js';
 import type { Column } from '../harness/comparison.js';
 import { compareServers, contendersOf } from '../harness/contenders.js';

@@ -1,4 +1,4 @@
-import type { WireAttach, WireClient, WireFrame } from '../../test/support/clients/amqp10-wire.js';
+import type { WireAttach, WireClient, WireFrame } from '../../test/support/protocol-helpers/amqp10-wire.js';
 import { BODY_BYTES, readSequence, writeSequence } from '../client/body.js';
 import { Ledger } from '../client/ledger.js';
 import { waitUntil } from './job.js';

@@ -1,6 +1,6 @@
 import { encodeMessage } from '../../src/transport/amqp10/message/build.js';
-import { LinkClient, plainLogin } from '../../test/support/clients/amqp10-links.js';
-import { WireClient } from '../../test/support/clients/amqp10-wire.js';
+import { LinkClient, plainLogin } from '../../test/support/protocol-helpers/amqp10-links.js';
+import { WireClient } from '../../test/support/protocol-helpers/amqp10-wire.js';
 import { bodyText } from '../client/body.js';
 import { Exercise, type Habits } from './amqp10-exercise.js';
 import { expect, phase, type Load } from './job.js';

@@ -1,5 +1,5 @@
 import { encodeMessage } from '../../src/transport/amqp10/message/build.js';
-import { WireClient } from '../../test/support/clients/amqp10-wire.js';
+import { WireClient } from '../../test/support/protocol-helpers/amqp10-wire.js';
 import { bodyText } from '../client/body.js';
 import { completionOf, manageEntity, PEEK_LOCK } from '../client/service-bus.js';
 import { Exercise, type Habits } from './amqp10-exercise.js';

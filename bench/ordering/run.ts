@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { Message } from '@google-cloud/pubsub';
-import { connectClients } from '../../test/interop/gcp/clients.js';
-import { emulatorJar, startEmulator } from '../../test/interop/gcp/emulator.js';
+import { connectClients } from '../../test/clients/gcp/clients.js';
+import { emulatorJar, startEmulator } from '../../test/clients/gcp/emulator.js';
 import { temporaryFolder } from '../../test/support/harness/folder.js';
 import { spawnBroker } from '../../test/support/broker/process.js';
 

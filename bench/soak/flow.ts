@@ -1,5 +1,5 @@
-import type { Consumer, Delivery, Message } from '../../test/rig/clients/client.js';
-import { History } from '../../test/rig/history/history.js';
+import type { Consumer, Delivery, Message } from '../../test/support/uniform-clients/client.js';
+import { History } from '../../test/support/history/history.js';
 import { BODY_BYTES } from '../client/body.js';
 
 /** A consumer returns one message in so many once, and never accepts one in so many. Together they stay below the p99. */

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Endpoint } from '../../test/rig/clients/client.js';
+import type { Endpoint } from '../../test/support/uniform-clients/client.js';
 import { Flow } from './flow.js';
 
 const TICK_MS = 20;

@@ -1,5 +1,5 @@
 // The load that any client of the rig can make.
-import type { Client, Consumer, Message, Protocol } from '../../test/rig/clients/client.js';
+import type { Client, Consumer, Message, Protocol } from '../../test/support/uniform-clients/client.js';
 import { bodyText } from '../client/body.js';
 import type { Flow, Role } from './flow.js';
 import type { Load } from './load.js';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import type { Json } from '../../src/ops/api/responses/json.js';
-import { SingleProcess } from '../../test/rig/deployments/single-process.js';
+import { SingleProcess } from '../../test/support/deployments/single-process.js';
 import { callHttp } from '../client/call-http.js';
 import { listenersOf, requireLoopback } from '../harness/loopback.js';
 import { PRODUCT_FLAGS, productMain, RESULTS, workFolder } from '../harness/paths.js';

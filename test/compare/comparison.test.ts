@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { unvaried } from '../explorer/variations/varied-steps.js';
-import { audit } from '../rig/history/named-history.js';
+import { audit } from '../support/history/named-history.js';
 import { Comparison } from './comparison.js';
 import type { AnyStep, Script, Server, Suite } from './suite.js';
 import { mapLines } from './views.js';

@@ -7,7 +7,7 @@ import {
   unvaried,
   type VariedStep,
 } from '../explorer/variations/varied-steps.js';
-import { Patience } from '../rig/patience.js';
+import { Patience } from '../support/harness/patience.js';
 import { randomFrom } from '../support/harness/random.js';
 import { formatScript, shorter } from '../support/harness/scripts.js';
 import { PolymqPool } from './polymq-pool.js';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { build, compileModules } from '../mistakes/builds.js';
-import { readSet, type Mistake } from '../mistakes/sets.js';
+import { build, compileModules } from '../explorer/mistakes/builds.js';
+import { readSet, type Mistake } from '../explorer/mistakes/sets.js';
 import { temporaryFolder } from '../support/harness/folder.js';
 import type { Comparison, Failure } from './comparison.js';
 import { search, seededScripts } from './search.js';

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { Argument, Command } from 'commander';
 import { varyOption, type Choice } from '../explorer/variations/table.js';
-import { clusterMissing } from '../rig/deployments/cluster.js';
+import { clusterMissing } from '../support/deployments/cluster.js';
 import { parseBuild, parseNumber, randomSeed, saveScript } from '../support/harness/scripts.js';
 import { Comparison, type Failure } from './comparison.js';
 import { findMistakes, readMistakes } from './mistakes.js';

@@ -1,10 +1,10 @@
 /* What a protocol gives to the comparison. README.md in this folder explains the parts. */
 import type { Variation, Varied } from '../explorer/variations/table.js';
 import type { VariedStep } from '../explorer/variations/varied-steps.js';
-import type { Endpoint, Login } from '../rig/clients/client.js';
-import type { Environment } from '../rig/deployments/program.js';
-import type { History } from '../rig/history/history.js';
-import type { Patience } from '../rig/patience.js';
+import type { Endpoint, Login } from '../support/uniform-clients/client.js';
+import type { Environment } from '../support/deployments/program.js';
+import type { History } from '../support/history/history.js';
+import type { Patience } from '../support/harness/patience.js';
 import type { Random } from '../support/harness/random.js';
 
 export const PROTOCOLS = ['amqp', 'kafka', 'kafka-acls', 'mqtt', 'migration', 'pubsub'] as const;

@@ -1,5 +1,5 @@
 /* Compares what a client has received with what the model expects. */
-import { Violation as RigViolation, type Verdict as MessageVerdict } from '../rig/history/violation.js';
+import { Violation as RigViolation, type Verdict as MessageVerdict } from '../support/history/violation.js';
 import type { Envelope, Expected } from './model/copy.js';
 import { fromBytes, PROPERTIES, type Attribute, type Message } from './script.js';
 

@@ -14,7 +14,7 @@ import { NULL, of, type Value } from '../../src/transport/amqp10/types/value.js'
 import { MemoryStream } from '../support/amqp10/memory-stream.js';
 import { QueueDialects } from '../support/amqp10/queue-dialect.js';
 import { randomValue } from '../support/amqp10/random-value.js';
-import { attachFields, frameBytes, WireClient } from '../support/clients/amqp10-wire.js';
+import { attachFields, frameBytes, WireClient } from '../support/protocol-helpers/amqp10-wire.js';
 import { attempt, type FuzzCase, type Mutator } from './mutator.js';
 
 function damaged(m: Mutator, input: Buffer, rounds: number): Buffer {

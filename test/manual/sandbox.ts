@@ -6,7 +6,7 @@ import { homedir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { NEWEST_NODE } from '../../scripts/node-binaries.js';
-import { BUILD_ENVIRONMENT } from '../support/deploy/testing-examples.js';
+import { BUILD_ENVIRONMENT } from '../support/deploy-files/testing-examples.js';
 import { temporaryFolder } from '../support/harness/folder.js';
 import { CURRENT_NATS, TOOLS } from '../support/harness/foreign.js';
 import { ROOT } from './blocks.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { World, type Pulled } from '../contract/pubsub/fixture.js';
+import { World, type Pulled } from '../interfaces/pubsub/fixture.js';
 import { randomFrom, type Random } from '../support/harness/random.js';
 import { inTime, RUNS, SEED, TIME_BUDGET_MS } from './core/budget.js';
 import { quietTurns } from '../support/harness/turns.js';

@@ -17,7 +17,7 @@ describe('npm test -- --connector', () => {
 
   it.each(NAMES)('selects the unit and client tests of %s, and none of the core', (name) => {
     const selected = expandConnectors(['--connector', name], files);
-    for (const folder of [`src/connectors/${name}/`, `test/interop/${name}/`]) {
+    for (const folder of [`src/connectors/${name}/`, `test/clients/${name}/`]) {
       const own = files.filter((path) => path.startsWith(folder));
       expect(own).not.toEqual([]);
       expect(selected).toEqual(expect.arrayContaining(own));
@@ -26,8 +26,8 @@ describe('npm test -- --connector', () => {
   });
 
   it("matches whole words, including the names of a connector's protocols", () => {
-    const matching = ['test/interop/eventbridge/rules.test.ts', 'test/interop/security/policy-sqs.test.ts'];
-    const others = ['test/property/laws.test.ts', 'test/interop/kafka/groups.test.ts'];
+    const matching = ['test/clients/eventbridge/rules.test.ts', 'test/clients/security/policy-sqs.test.ts'];
+    const others = ['test/property/laws.test.ts', 'test/clients/kafka/groups.test.ts'];
     expect(expandConnectors(['--connector=aws'], [...matching, ...others])).toEqual(matching);
   });
 

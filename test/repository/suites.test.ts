@@ -10,9 +10,9 @@ const LISTING_MS_MAX = 120_000;
 /** The helpers through which a test finds a program other than Node.js. */
 const FOREIGN_HELPERS = [
   'test/support/harness/foreign.ts',
-  'test/interop/amqp/rabbitmq.ts',
-  'test/rig/deployments/network.ts',
-  'test/image/workspace.ts',
+  'test/clients/amqp/rabbitmq.ts',
+  'test/support/deployments/network.ts',
+  'test/deploy/image/workspace.ts',
 ].map((path) => join(root, path));
 
 const imports = new Map<string, readonly string[]>();
@@ -56,7 +56,7 @@ describe('the test suites', () => {
           join(root, folder, name),
         ),
       )
-      .filter((path) => path.endsWith('.test.ts') && !path.startsWith(join(root, 'test/image')));
+      .filter((path) => path.endsWith('.test.ts') && !path.startsWith(join(root, 'test/deploy/image')));
     expect(listed.map(({ file }) => file).sort()).toEqual(files.sort());
   });
 

@@ -2,10 +2,10 @@
 import { connect } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RunningBroker } from '../../src/app/index.js';
-import { attempt, ENTRANCES, type Person } from '../interop/security/entrances.js';
+import { attempt, ENTRANCES, type Person } from '../clients/security/entrances.js';
 import { startServer, urlOf } from '../support/broker/server.js';
-import { logInWithPlain } from '../support/clients/kafka-logins.js';
-import { KafkaWireClient } from '../support/clients/kafka-wire.js';
+import { logInWithPlain } from '../support/protocol-helpers/kafka-logins.js';
+import { KafkaWireClient } from '../support/protocol-helpers/kafka-wire.js';
 import { freePort } from '../support/harness/free-port.js';
 import { applyAclsToAllChannels, denials, OTHER_NETWORK, OWN_NETWORK } from './denied-hosts.js';
 

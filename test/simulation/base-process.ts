@@ -13,7 +13,7 @@ import { SimulatedBucketClient } from '../support/simulated/bucket.js';
 import { SimulatedConnection, type SimulatedStream } from '../support/simulated/stream.js';
 import { ProcessClock, type ClockFaults } from '../support/simulated/time.js';
 import type { BaseWorld } from './base-world.js';
-import { Violation } from '../rig/history/violation.js';
+import { Violation } from '../support/history/violation.js';
 
 export const TIMES = { leaseMs: 500, beatMs: 100 };
 export const START_AGAIN_MS = 100;

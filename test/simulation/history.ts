@@ -1,7 +1,7 @@
 import type { QueueStats } from '../../src/core/queue-stats-types.js';
-import { NamedHistory } from '../rig/history/named-history.js';
-import { Transaction } from '../rig/history/types.js';
-import { Violation as RigViolation } from '../rig/history/violation.js';
+import { NamedHistory } from '../support/history/named-history.js';
+import { Transaction } from '../support/history/types.js';
+import { Violation as RigViolation } from '../support/history/violation.js';
 
 /** What clients have observed about one message. */
 interface Life {

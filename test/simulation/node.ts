@@ -11,7 +11,7 @@ import type { Streams } from '../../src/app/cluster/streams.js';
 import type { ClockFaults } from '../support/simulated/time.js';
 import { BaseProcess, LIMITS, START_AGAIN_MS } from './base-process.js';
 import { withBrokerBug, withJournalBug, withStreamBug } from './bugs.js';
-import { Violation as RigViolation } from '../rig/history/violation.js';
+import { Violation as RigViolation } from '../support/history/violation.js';
 import { Violation } from './history.js';
 import { FIFO, PLAIN, priorityOf } from './queues.js';
 import type { World } from './world.js';

@@ -2,7 +2,7 @@
 import { createWriteStream } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { hostsMissing } from '../../../test/rig/deployments/hosts.js';
+import { hostsMissing } from '../../../test/support/deployments/hosts.js';
 import { markdownTable } from '../../harness/report.js';
 import { sum } from '../../harness/stats.js';
 import { natsHosts, polymqHosts, rabbitmqHosts, type ThreeHosts } from './contenders.js';

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
-import { amqp } from '../../../test/rig/clients/amqp.js';
-import { Peer } from '../../../test/rig/clients/amqp10-peer.js';
-import { MqttConnection } from '../../../test/rig/clients/mqtt-connection.js';
-import { KafkaWireClient } from '../../../test/support/clients/kafka-wire.js';
+import { amqp } from '../../../test/support/uniform-clients/amqp.js';
+import { Peer } from '../../../test/support/uniform-clients/amqp10-peer.js';
+import { MqttConnection } from '../../../test/support/uniform-clients/mqtt-connection.js';
+import { KafkaWireClient } from '../../../test/support/protocol-helpers/kafka-wire.js';
 import { NativeConnection } from '../../client/native.js';
 import { ProtoWriter } from '../../client/proto.js';
 import { PubSubConnection } from '../../client/pubsub.js';

@@ -2,10 +2,10 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { WebSocket } from 'ws';
-import { eventBridge } from '../../../test/rig/clients/eventbridge.js';
-import { native } from '../../../test/rig/clients/native.js';
-import { pubSub, subscriptionOf } from '../../../test/rig/clients/pubsub.js';
-import { sqs } from '../../../test/rig/clients/sqs.js';
+import { eventBridge } from '../../../test/support/uniform-clients/eventbridge.js';
+import { native } from '../../../test/support/uniform-clients/native.js';
+import { pubSub, subscriptionOf } from '../../../test/support/uniform-clients/pubsub.js';
+import { sqs } from '../../../test/support/uniform-clients/sqs.js';
 import { callHttp } from '../../client/call-http.js';
 import { NativeConnection } from '../../client/native.js';
 import { PubSubConnection } from '../../client/pubsub.js';

@@ -1,11 +1,11 @@
 // The protocols with sessions of their own.
-import { amqp } from '../../../test/rig/clients/amqp.js';
-import { encode, Peer } from '../../../test/rig/clients/amqp10-peer.js';
-import { kafka } from '../../../test/rig/clients/kafka.js';
-import { mqtt } from '../../../test/rig/clients/mqtt.js';
-import { serviceBus } from '../../../test/rig/clients/service-bus.js';
-import { stomp } from '../../../test/rig/clients/stomp.js';
-import { KafkaWireClient } from '../../../test/support/clients/kafka-wire.js';
+import { amqp } from '../../../test/support/uniform-clients/amqp.js';
+import { encode, Peer } from '../../../test/support/uniform-clients/amqp10-peer.js';
+import { kafka } from '../../../test/support/uniform-clients/kafka.js';
+import { mqtt } from '../../../test/support/uniform-clients/mqtt.js';
+import { serviceBus } from '../../../test/support/uniform-clients/service-bus.js';
+import { stomp } from '../../../test/support/uniform-clients/stomp.js';
+import { KafkaWireClient } from '../../../test/support/protocol-helpers/kafka-wire.js';
 import type { Scene } from '../case.js';
 import { open, openStomp, times } from '../clients.js';
 import { MIB } from '../limits.js';

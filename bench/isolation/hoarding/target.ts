@@ -2,7 +2,7 @@ import type {
   Client,
   Protocol as RigProtocol,
   TransactionalClient,
-} from '../../../test/rig/clients/client.js';
+} from '../../../test/support/uniform-clients/client.js';
 import type { Protocol, Scene } from '../case.js';
 import { open } from '../clients.js';
 

@@ -1,6 +1,6 @@
 import { buildBatch } from '../../../src/connectors/kafka/wire/batch/build.js';
 import { readBatchHeader, splitBatches } from '../../../src/connectors/kafka/wire/batch/header.js';
-import { KafkaWireClient } from '../../../test/support/clients/kafka-wire.js';
+import { KafkaWireClient } from '../../../test/support/protocol-helpers/kafka-wire.js';
 import { BODY_BYTES, bodyText, readSequence, writeSequence } from '../../client/body.js';
 import { openSocket } from '../../client/socket.js';
 import { expect, sleep } from '../../load/job.js';

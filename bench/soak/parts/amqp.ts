@@ -1,7 +1,7 @@
 import type { Channel, Options } from 'amqplib';
-import { amqp } from '../../../test/rig/clients/amqp.js';
-import { amqp10 } from '../../../test/rig/clients/amqp10.js';
-import { stompWs } from '../../../test/rig/clients/stomp.js';
+import { amqp } from '../../../test/support/uniform-clients/amqp.js';
+import { amqp10 } from '../../../test/support/uniform-clients/amqp10.js';
+import { stompWs } from '../../../test/support/uniform-clients/stomp.js';
 import { bodyText } from '../../client/body.js';
 import type { Load } from '../load.js';
 import { addQueue, addVisitors, queueOf } from '../queues.js';

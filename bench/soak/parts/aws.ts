@@ -1,7 +1,7 @@
-import { arnOf } from '../../../test/rig/clients/aws.js';
-import { eventBridge } from '../../../test/rig/clients/eventbridge.js';
-import { sns } from '../../../test/rig/clients/sns.js';
-import { sqs, sqsFifo } from '../../../test/rig/clients/sqs.js';
+import { arnOf } from '../../../test/support/uniform-clients/aws.js';
+import { eventBridge } from '../../../test/support/uniform-clients/eventbridge.js';
+import { sns } from '../../../test/support/uniform-clients/sns.js';
+import { sqs, sqsFifo } from '../../../test/support/uniform-clients/sqs.js';
 import type { Load } from '../load.js';
 import { addQueue, addTemporaryQueues, queueOf, withFields } from '../queues.js';
 

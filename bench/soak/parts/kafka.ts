@@ -1,4 +1,4 @@
-import { kafka } from '../../../test/rig/clients/kafka.js';
+import { kafka } from '../../../test/support/uniform-clients/kafka.js';
 import type { Load } from '../load.js';
 import { addQueue, addTemporaryQueues, withFields } from '../queues.js';
 

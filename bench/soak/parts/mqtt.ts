@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MqttConnection } from '../../../test/rig/clients/mqtt-connection.js';
-import { mqtt } from '../../../test/rig/clients/mqtt.js';
-import { sqs } from '../../../test/rig/clients/sqs.js';
+import { MqttConnection } from '../../../test/support/uniform-clients/mqtt-connection.js';
+import { mqtt } from '../../../test/support/uniform-clients/mqtt.js';
+import { sqs } from '../../../test/support/uniform-clients/sqs.js';
 import { bodyText } from '../../client/body.js';
 import { callHttp } from '../../client/call-http.js';
 import type { Load } from '../load.js';

@@ -1,5 +1,5 @@
-import { eventsStore, native } from '../../../test/rig/clients/native.js';
-import type { NativeClient } from '../../../test/support/clients/native-client.js';
+import { eventsStore, native } from '../../../test/support/uniform-clients/native.js';
+import type { NativeClient } from '../../../test/support/protocol-helpers/native-client.js';
 import { callHttp } from '../../client/call-http.js';
 import type { Load } from '../load.js';
 import { addQueue, addVisitors, WAIT_MS } from '../queues.js';

@@ -1,6 +1,6 @@
 import { status } from '@grpc/grpc-js';
-import type { Client, Consumer } from '../../../test/rig/clients/client.js';
-import { pubSub } from '../../../test/rig/clients/pubsub.js';
+import type { Client, Consumer } from '../../../test/support/uniform-clients/client.js';
+import { pubSub } from '../../../test/support/uniform-clients/pubsub.js';
 import type { Load } from '../load.js';
 import { addQueue, addTemporaryQueues } from '../queues.js';
 

@@ -1,4 +1,4 @@
-import { serviceBus } from '../../../test/rig/clients/service-bus.js';
+import { serviceBus } from '../../../test/support/uniform-clients/service-bus.js';
 import type { Load } from '../load.js';
 import { addQueue, addTemporaryQueues, queueOf, WAIT_MS, withFields } from '../queues.js';
 

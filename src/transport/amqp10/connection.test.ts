@@ -1,6 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { Rig, settled } from '../../../test/support/amqp10/rig.js';
-import { attachFields, frameBytes, type WireOptions } from '../../../test/support/clients/amqp10-wire.js';
+import {
+  attachFields,
+  frameBytes,
+  type WireOptions,
+} from '../../../test/support/protocol-helpers/amqp10-wire.js';
 import { deferred } from '../../base/deferred.js';
 import { ACCEPTED, RELEASED, stateValue } from './delivery-state.js';
 import type { Dialect, IncomingLink, LinkEnd } from './dialect.js';

@@ -1,6 +1,6 @@
 /* The steps that are commands on one channel. */
 import type { Method } from '../../../src/connectors/amqp/wire/methods.js';
-import { table } from '../../support/clients/raw-amqp.js';
+import { table } from '../../support/protocol-helpers/raw-amqp.js';
 import { describeDelivery, type ClientChannel } from './client-channel.js';
 import type { ChannelStep, StepOf } from './steps.js';
 

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { basicAuthorization } from '../../explorer/variations/start.js';
-import type { Endpoint } from '../../rig/clients/client.js';
-import type { History } from '../../rig/history/history.js';
-import { Patience } from '../../rig/patience.js';
-import { describeMethod } from '../../support/clients/amqp-texts.js';
+import type { Endpoint } from '../../support/uniform-clients/client.js';
+import type { History } from '../../support/history/history.js';
+import { Patience } from '../../support/harness/patience.js';
+import { describeMethod } from '../../support/protocol-helpers/amqp-texts.js';
 import type { Server, Session, SessionOptions, View } from '../suite.js';
 import { Books } from './books/books.js';
 import { ClientChannel, noteRelease, type Recorder, type Situation } from './client-channel.js';

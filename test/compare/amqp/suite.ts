@@ -1,5 +1,5 @@
 import { ALL_VARIATIONS } from '../../explorer/variations/table.js';
-import { RABBITMQ_4, rabbitMq4Installed, startRabbitMq } from '../../interop/amqp/rabbitmq.js';
+import { RABBITMQ_4, rabbitMq4Installed, startRabbitMq } from '../../clients/amqp/rabbitmq.js';
 import type { Suite } from '../suite.js';
 import { CLUSTER_DIFFERENCES, SCRIPT_DIFFERENCES } from './differences/index.js';
 import { generateWithRetries } from './generate.js';

@@ -1,6 +1,6 @@
 /* The requests whose authorization is compared. Each leaves nothing behind that a later script would see. */
 import { buildBatch } from '../../../src/connectors/kafka/wire/batch/build.js';
-import type { KafkaWireClient } from '../../support/clients/kafka-wire.js';
+import type { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
 
 /** Each is the name of a topic, a group and a transactional id. */

@@ -1,7 +1,11 @@
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { logInWithPlain, logInWithScram, scramCredential } from '../../support/clients/kafka-logins.js';
-import { KafkaWireClient } from '../../support/clients/kafka-wire.js';
+import {
+  logInWithPlain,
+  logInWithScram,
+  scramCredential,
+} from '../../support/protocol-helpers/kafka-logins.js';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
 import type { Server, Session, View } from '../suite.js';
 import { GUESTS, USERS, type Step } from './generate.js';
 import { NAMES, REQUESTS, shareGroupOf } from './requests.js';

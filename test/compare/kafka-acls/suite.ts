@@ -1,5 +1,5 @@
-import { QUIET } from '../../interop/kafka/reference-kafka.js';
-import { JVM_FLAGS, startRealKafka } from '../../support/clients/kafka-java.js';
+import { QUIET } from '../../clients/kafka/reference-kafka.js';
+import { JVM_FLAGS, startRealKafka } from '../../support/protocol-helpers/kafka-java.js';
 import { javaWithKafka } from '../../support/harness/foreign.js';
 import type { Difference, Server, Suite } from '../suite.js';
 import { generate, simpler, type Step } from './generate.js';

@@ -1,4 +1,4 @@
-import { NamedHistory } from '../../rig/history/named-history.js';
+import { NamedHistory } from '../../support/history/named-history.js';
 import { isTransactional, transactionOf } from './steps.js';
 
 export interface Stored {

@@ -4,9 +4,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiName, Requests, Responses } from '../../../src/connectors/kafka/wire/codec.js';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
 import type { Complete, Sparse } from '../../../src/connectors/kafka/wire/schema.js';
-import { TRANSIENT } from '../../interop/kafka/probe.js';
-import type { Login } from '../../rig/clients/client.js';
-import { KafkaWireClient } from '../../support/clients/kafka-wire.js';
+import { TRANSIENT } from '../../clients/kafka/probe.js';
+import type { Login } from '../../support/uniform-clients/client.js';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
 
 export type Answer<Name extends ApiName> = Complete<Responses[Name]>;
 

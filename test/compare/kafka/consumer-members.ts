@@ -1,5 +1,5 @@
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import type { Fields } from '../../interop/kafka/probes/requests.js';
+import type { Fields } from '../../clients/kafka/probes/requests.js';
 import { codeName, type Client } from './client.js';
 import { groupBy, topicOf, type Context } from './context.js';
 import { MEMBER_TIMEOUT_MS, type Holding, type Identity, type Members } from './members.js';

@@ -1,6 +1,6 @@
 import type { ApiName, Requests } from '../../../src/connectors/kafka/wire/codec.js';
 import type { Sparse } from '../../../src/connectors/kafka/wire/schema.js';
-import type { Login } from '../../rig/clients/client.js';
+import type { Login } from '../../support/uniform-clients/client.js';
 import type { Server, SessionOptions, View } from '../suite.js';
 import { Books } from './books.js';
 import { Client, type Answer } from './client.js';

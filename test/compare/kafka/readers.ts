@@ -1,4 +1,4 @@
-import type { Patience } from '../../rig/patience.js';
+import type { Patience } from '../../support/harness/patience.js';
 import { codeName, until, type Client } from './client.js';
 import { groupBy, partitionOf, topicOf, type Context } from './context.js';
 import { readFetched, showTimestamp, timestampOf, type Fetched } from './records.js';

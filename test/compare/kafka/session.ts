@@ -1,5 +1,5 @@
-import type { History } from '../../rig/history/history.js';
-import type { Patience } from '../../rig/patience.js';
+import type { History } from '../../support/history/history.js';
+import type { Patience } from '../../support/harness/patience.js';
 import type { Server, Session, SessionOptions, View } from '../suite.js';
 import { applyRetention, compact } from './cleanup.js';
 import { until } from './client.js';

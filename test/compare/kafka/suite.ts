@@ -1,6 +1,6 @@
 import { ALL_VARIATIONS } from '../../explorer/variations/table.js';
-import { SCRIPT_DIFFERENCES } from '../../interop/kafka/kafka-differences.js';
-import { startReferenceKafka } from '../../interop/kafka/reference-kafka.js';
+import { SCRIPT_DIFFERENCES } from '../../clients/kafka/kafka-differences.js';
+import { startReferenceKafka } from '../../clients/kafka/reference-kafka.js';
 import { javaWithKafka } from '../../support/harness/foreign.js';
 import type { Server, Suite } from '../suite.js';
 import { Client } from './client.js';

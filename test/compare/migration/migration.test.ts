@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { ROOT } from '../../mistakes/sets.js';
+import { ROOT } from '../../explorer/mistakes/sets.js';
 import { scaled, scaledTimeout, seedOr } from '../../support/harness/switches.js';
 import { Comparison, type Failure } from '../comparison.js';
 import { search, seededScripts } from '../search.js';

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type Channel, type ConfirmChannel } from 'amqplib';
-import type { History } from '../../rig/history/history.js';
-import { audit } from '../../rig/history/named-history.js';
-import type { Patience } from '../../rig/patience.js';
+import type { History } from '../../support/history/history.js';
+import { audit } from '../../support/history/named-history.js';
+import type { Patience } from '../../support/harness/patience.js';
 import { AmqpSession } from '../amqp/session.js';
 import type { Server, Session, SessionOptions, View } from '../suite.js';
 import { EstateBooks } from './books.js';

@@ -1,4 +1,4 @@
-import { RABBITMQ_4, startRabbitMq } from '../../interop/amqp/rabbitmq.js';
+import { RABBITMQ_4, startRabbitMq } from '../../clients/amqp/rabbitmq.js';
 import { suite as amqp } from '../amqp/suite.js';
 import type { Server, Suite } from '../suite.js';
 import { DIFFERENCES } from './differences.js';

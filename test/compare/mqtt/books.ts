@@ -2,7 +2,7 @@
  * Tells a history which copies the sessions and the shared subscriptions are owed. A copy is owed if its publish was acknowledged and it
  * travels with QoS 1 or 2, unless it expires, its session ends, or its subscription ends before its delivery has begun.
  */
-import { NamedHistory } from '../../rig/history/named-history.js';
+import { NamedHistory } from '../../support/history/named-history.js';
 import type { Delivery } from './deliveries.js';
 import { isShared } from './receiver.js';
 import { groupOf } from './shares.js';

@@ -1,5 +1,5 @@
 import type { IPublishPacket, Packet } from 'mqtt-packet';
-import type { Endpoint } from '../../rig/clients/client.js';
+import type { Endpoint } from '../../support/uniform-clients/client.js';
 import type { View } from '../suite.js';
 import type { Books } from './books.js';
 import { Connection, FIRST_FAILURE } from './connection.js';

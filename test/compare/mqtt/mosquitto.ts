@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Program } from '../../rig/deployments/program.js';
+import { Program } from '../../support/deployments/program.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { mosquittoServer } from '../../support/harness/foreign.js';
 import { freePort } from '../../support/harness/free-port.js';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Endpoint } from '../../rig/clients/client.js';
-import type { History } from '../../rig/history/history.js';
-import type { Patience } from '../../rig/patience.js';
+import type { Endpoint } from '../../support/uniform-clients/client.js';
+import type { History } from '../../support/history/history.js';
+import type { Patience } from '../../support/harness/patience.js';
 import type { Server, Session, SessionOptions, View } from '../suite.js';
 import { Books } from './books.js';
 import { Client, type Surroundings } from './client.js';

@@ -1,4 +1,4 @@
-import type { Endpoint } from '../../rig/clients/client.js';
+import type { Endpoint } from '../../support/uniform-clients/client.js';
 import type { Kind, Message, SubscriptionSettings } from './steps.js';
 
 const PROJECT = 'projects/compare';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { History } from '../../rig/history/history.js';
-import type { Patience } from '../../rig/patience.js';
+import type { History } from '../../support/history/history.js';
+import type { Patience } from '../../support/harness/patience.js';
 import type { Server, Session, View } from '../suite.js';
 import { Books } from './books.js';
 import { AVRO_SCHEMA, encodeBody, RestClient, type Answer } from './rest.js';
@@ -32,7 +32,7 @@ const TIMES: Readonly<Record<string, string>> = {
 const SOURCE = 'CloudPubSubDeadLetterSourceSubscription';
 /** The attributes whose values each server chooses. */
 const CHOSEN = /revisionid$|PublishTime$/;
-/** The fields that scripts set. The fixed requests in `test/system/clients/gcp` compare the others. */
+/** The fields that scripts set. The fixed requests in `test/system/other-languages/gcp` compare the others. */
 const FIELDS = [
   ...['name', 'topic', 'type', 'definition', 'schemaSettings', 'schema', 'encoding'],
   ...['ackDeadlineSeconds', 'messageRetentionDuration', 'retainAckedMessages', 'enableMessageOrdering'],

@@ -1,4 +1,4 @@
-import { emulatorJar, startEmulator } from '../../interop/gcp/emulator.js';
+import { emulatorJar, startEmulator } from '../../clients/gcp/emulator.js';
 import type { Suite } from '../suite.js';
 import { DIFFERENCES } from './differences.js';
 import { generate } from './generate.js';

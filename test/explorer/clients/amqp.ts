@@ -1,10 +1,10 @@
 /* AMQP 0-9-1, AMQP 1.0 and STOMP, which reach the same queues and exchanges. */
 import rhea from 'rhea';
-import { amqp, decode as decodeAmqpMessage, type AmqpDelivery } from '../../rig/clients/amqp.js';
-import type { Peer } from '../../rig/clients/amqp10-peer.js';
-import { amqp10 } from '../../rig/clients/amqp10.js';
-import type { Consumer, Delivery, Client as RigClient } from '../../rig/clients/client.js';
-import { stomp } from '../../rig/clients/stomp.js';
+import { amqp, decode as decodeAmqpMessage, type AmqpDelivery } from '../../support/uniform-clients/amqp.js';
+import type { Peer } from '../../support/uniform-clients/amqp10-peer.js';
+import { amqp10 } from '../../support/uniform-clients/amqp10.js';
+import type { Consumer, Delivery, Client as RigClient } from '../../support/uniform-clients/client.js';
+import { stomp } from '../../support/uniform-clients/stomp.js';
 import { Violation, type Received } from '../compare.js';
 import { bridgeKey } from '../model/kinds/mqtt.js';
 import { kindName } from '../model/model.js';

@@ -1,6 +1,6 @@
-import { eventBridge } from '../../rig/clients/eventbridge.js';
-import { sns } from '../../rig/clients/sns.js';
-import { sqs } from '../../rig/clients/sqs.js';
+import { eventBridge } from '../../support/uniform-clients/eventbridge.js';
+import { sns } from '../../support/uniform-clients/sns.js';
+import { sqs } from '../../support/uniform-clients/sqs.js';
 import { arn, awsName } from '../model/kinds/aws.js';
 import { kindName, type Model } from '../model/model.js';
 import { fromBytes, MINUTE_MS, toBytes, type Message, type Resource } from '../script.js';

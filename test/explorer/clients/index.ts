@@ -1,4 +1,4 @@
-import { mqtt, mqttWs } from '../../rig/clients/mqtt.js';
+import { mqtt, mqttWs } from '../../support/uniform-clients/mqtt.js';
 import type { ClientName } from '../script.js';
 import { amqp10Client, amqpClient, stompClient } from './amqp.js';
 import { eventBridgeClient, snsClient, sqsClient, webhookClient } from './aws.js';

@@ -1,7 +1,7 @@
 import kafkajs from 'kafkajs';
-import type { KafkaCluster, KafkaDelivery } from '../../rig/clients/kafka-cluster.js';
-import { kafka } from '../../rig/clients/kafka.js';
-import { defined } from '../../rig/clients/parts.js';
+import type { KafkaCluster, KafkaDelivery } from '../../support/uniform-clients/kafka-cluster.js';
+import { kafka } from '../../support/uniform-clients/kafka.js';
+import { defined } from '../../support/uniform-clients/parts.js';
 import { Violation, type Received } from '../compare.js';
 import { TIMES } from '../model/kinds/kafka-times.js';
 import {

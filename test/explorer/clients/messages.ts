@@ -1,7 +1,7 @@
 /* Converts between the messages of a script and those of the rig's clients. */
 import { isUtf8 } from 'node:buffer';
 import rhea from 'rhea';
-import type { Delivery, Message as RigMessage } from '../../rig/clients/client.js';
+import type { Delivery, Message as RigMessage } from '../../support/uniform-clients/client.js';
 import type { Received } from '../compare.js';
 import { fromBytes, MINUTE_MS, PROPERTIES, toBytes, type Attribute, type Message } from '../script.js';
 

@@ -1,5 +1,5 @@
-import { encodePublish } from '../../rig/clients/mqtt-connection.js';
-import { mqtt } from '../../rig/clients/mqtt.js';
+import { encodePublish } from '../../support/uniform-clients/mqtt-connection.js';
+import { mqtt } from '../../support/uniform-clients/mqtt.js';
 import { mqttFilter, mqttTopic } from '../model/kinds/mqtt.js';
 import { kindName } from '../model/model.js';
 import type { Received } from '../compare.js';

@@ -1,6 +1,6 @@
-import type { Delivery } from '../../rig/clients/client.js';
-import { eventsStore, native } from '../../rig/clients/native.js';
-import { mapValues } from '../../rig/clients/parts.js';
+import type { Delivery } from '../../support/uniform-clients/client.js';
+import { eventsStore, native } from '../../support/uniform-clients/native.js';
+import { mapValues } from '../../support/uniform-clients/parts.js';
 import type { Received } from '../compare.js';
 import { fromBytes, toBytes } from '../script.js';
 import { oneByOne, type Client } from './client.js';

@@ -1,4 +1,4 @@
-import { pubSub, subscriptionOf } from '../../rig/clients/pubsub.js';
+import { pubSub, subscriptionOf } from '../../support/uniform-clients/pubsub.js';
 import type { Step } from '../script.js';
 import { bearerHeaders } from '../variations/start.js';
 import type { World } from '../world/world.js';

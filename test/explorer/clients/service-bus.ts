@@ -1,6 +1,6 @@
-import type { Delivery } from '../../rig/clients/client.js';
-import { connectJms } from '../../rig/clients/jms.js';
-import { serviceBus, toDelivery, type ServiceBusClient } from '../../rig/clients/service-bus.js';
+import type { Delivery } from '../../support/uniform-clients/client.js';
+import { connectJms } from '../../support/uniform-clients/jms.js';
+import { serviceBus, toDelivery, type ServiceBusClient } from '../../support/uniform-clients/service-bus.js';
 import { Violation } from '../compare.js';
 import type { Model } from '../model/model.js';
 import { selectNothing } from './amqp.js';

@@ -5,7 +5,7 @@ import type {
   Delivery,
   Message as RigMessage,
   Transaction,
-} from '../../rig/clients/client.js';
+} from '../../support/uniform-clients/client.js';
 import type { Received } from '../compare.js';
 import type { Model } from '../model/model.js';
 import {

@@ -1,5 +1,5 @@
 /* The options of RabbitMQ's resources and channels that the model does not have. */
-import { amqp } from '../../rig/clients/amqp.js';
+import { amqp } from '../../support/uniform-clients/amqp.js';
 import { isSince } from '../model/rabbitmq.js';
 import { declare, holds } from './amqp.js';
 import { bodies, check, fields, messages, setting, words, type Conversation, type Talk } from './talk.js';

@@ -1,5 +1,5 @@
 import type { Options } from 'amqplib';
-import { amqp, type AmqpClient, type AmqpDelivery } from '../../rig/clients/amqp.js';
+import { amqp, type AmqpClient, type AmqpDelivery } from '../../support/uniform-clients/amqp.js';
 import { check, messages, words, refuses, type Conversation, type Talk } from './talk.js';
 
 export async function declare(

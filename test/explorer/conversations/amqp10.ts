@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import rhea from 'rhea';
-import { amqp } from '../../rig/clients/amqp.js';
-import { encode, type Amqp10Delivery } from '../../rig/clients/amqp10-peer.js';
-import { amqp10, amqp10Anonymous } from '../../rig/clients/amqp10.js';
+import { amqp } from '../../support/uniform-clients/amqp.js';
+import { encode, type Amqp10Delivery } from '../../support/uniform-clients/amqp10-peer.js';
+import { amqp10, amqp10Anonymous } from '../../support/uniform-clients/amqp10.js';
 import { isSince } from '../model/rabbitmq.js';
 import { declare, holds } from './amqp.js';
 import { check, messages, type Conversation, type Talk } from './talk.js';

@@ -1,7 +1,7 @@
-import { arnOf } from '../../rig/clients/aws.js';
-import { eventBridge } from '../../rig/clients/eventbridge.js';
-import { sns } from '../../rig/clients/sns.js';
-import { sqs } from '../../rig/clients/sqs.js';
+import { arnOf } from '../../support/uniform-clients/aws.js';
+import { eventBridge } from '../../support/uniform-clients/eventbridge.js';
+import { sns } from '../../support/uniform-clients/sns.js';
+import { sqs } from '../../support/uniform-clients/sqs.js';
 import { MINUTE_MS } from '../script.js';
 import { check, messages, setting, type Conversation, type Talk } from './talk.js';
 

@@ -1,11 +1,11 @@
 /* What needs a broker with other settings: namespaces, users and functions. */
 import { SQS } from '@aws-sdk/client-sqs';
 import { EventBridge } from '@aws-sdk/client-eventbridge';
-import { openAws } from '../../rig/clients/aws.js';
-import { mqtt, persistent } from '../../rig/clients/mqtt.js';
-import { pubSub } from '../../rig/clients/pubsub.js';
-import { sns } from '../../rig/clients/sns.js';
-import { sqs } from '../../rig/clients/sqs.js';
+import { openAws } from '../../support/uniform-clients/aws.js';
+import { mqtt, persistent } from '../../support/uniform-clients/mqtt.js';
+import { pubSub } from '../../support/uniform-clients/pubsub.js';
+import { sns } from '../../support/uniform-clients/sns.js';
+import { sqs } from '../../support/uniform-clients/sqs.js';
 import { MINUTE_MS } from '../script.js';
 import { check, fields, messages, refuses, setting, words, type Conversation, type Talk } from './talk.js';
 

@@ -1,11 +1,11 @@
 /* What a dead letter says about its past, and which answers of an endpoint make one. */
-import { amqp } from '../../rig/clients/amqp.js';
-import { arnOf } from '../../rig/clients/aws.js';
-import { eventBridge } from '../../rig/clients/eventbridge.js';
-import { native } from '../../rig/clients/native.js';
-import { pubSub } from '../../rig/clients/pubsub.js';
-import { sns } from '../../rig/clients/sns.js';
-import { sqs } from '../../rig/clients/sqs.js';
+import { amqp } from '../../support/uniform-clients/amqp.js';
+import { arnOf } from '../../support/uniform-clients/aws.js';
+import { eventBridge } from '../../support/uniform-clients/eventbridge.js';
+import { native } from '../../support/uniform-clients/native.js';
+import { pubSub } from '../../support/uniform-clients/pubsub.js';
+import { sns } from '../../support/uniform-clients/sns.js';
+import { sqs } from '../../support/uniform-clients/sqs.js';
 import { confirmSubscription } from '../clients/aws.js';
 import { MINUTE_MS } from '../script.js';
 import { declare, holds } from './amqp.js';

@@ -1,13 +1,13 @@
 /* The further ways into a connector: REST, Query requests, CloudEvents, older versions and other dialects. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import rhea from 'rhea';
-import { amqp } from '../../rig/clients/amqp.js';
-import { encode } from '../../rig/clients/amqp10-peer.js';
-import { amqp10 } from '../../rig/clients/amqp10.js';
-import { mqtt } from '../../rig/clients/mqtt.js';
-import { native } from '../../rig/clients/native.js';
-import { pubSub, subscriptionOf, topicOf } from '../../rig/clients/pubsub.js';
-import { sqs } from '../../rig/clients/sqs.js';
+import { amqp } from '../../support/uniform-clients/amqp.js';
+import { encode } from '../../support/uniform-clients/amqp10-peer.js';
+import { amqp10 } from '../../support/uniform-clients/amqp10.js';
+import { mqtt } from '../../support/uniform-clients/mqtt.js';
+import { native } from '../../support/uniform-clients/native.js';
+import { pubSub, subscriptionOf, topicOf } from '../../support/uniform-clients/pubsub.js';
+import { sqs } from '../../support/uniform-clients/sqs.js';
 import { MINUTE_MS } from '../script.js';
 import { holds } from './amqp.js';
 import { consume } from './native.js';

@@ -1,9 +1,9 @@
 /* What an HTTP endpoint gets beside the message: tokens, signatures and a pace. */
 import { createPublicKey, verify, type JsonWebKey } from 'node:crypto';
-import { arnOf } from '../../rig/clients/aws.js';
-import { eventBridge } from '../../rig/clients/eventbridge.js';
-import { pubSub } from '../../rig/clients/pubsub.js';
-import { sns } from '../../rig/clients/sns.js';
+import { arnOf } from '../../support/uniform-clients/aws.js';
+import { eventBridge } from '../../support/uniform-clients/eventbridge.js';
+import { pubSub } from '../../support/uniform-clients/pubsub.js';
+import { sns } from '../../support/uniform-clients/sns.js';
 import { confirmSubscription } from '../clients/aws.js';
 import { check, fields, messages, setting, words, type Conversation, type Talk } from './talk.js';
 

@@ -1,6 +1,6 @@
 import kafkajs from 'kafkajs';
-import { requestsTo } from '../../rig/clients/kafka-requests.js';
-import { kafka, type KafkaClient } from '../../rig/clients/kafka.js';
+import { requestsTo } from '../../support/uniform-clients/kafka-requests.js';
+import { kafka, type KafkaClient } from '../../support/uniform-clients/kafka.js';
 import {
   bodies,
   check,

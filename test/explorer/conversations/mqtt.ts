@@ -1,5 +1,5 @@
-import type { MqttConnection } from '../../rig/clients/mqtt-connection.js';
-import { mqtt, persistent } from '../../rig/clients/mqtt.js';
+import type { MqttConnection } from '../../support/uniform-clients/mqtt-connection.js';
+import { mqtt, persistent } from '../../support/uniform-clients/mqtt.js';
 import { MINUTE_MS } from '../script.js';
 import { bodies, check, words, messages, type Conversation, type Talk } from './talk.js';
 

@@ -1,6 +1,6 @@
-import type { Client, Consumer } from '../../rig/clients/client.js';
-import { eventsStore, native } from '../../rig/clients/native.js';
-import { Downstream } from '../../support/clients/native-shapes.js';
+import type { Client, Consumer } from '../../support/uniform-clients/client.js';
+import { eventsStore, native } from '../../support/uniform-clients/native.js';
+import { Downstream } from '../../support/protocol-helpers/native-shapes.js';
 import { countQueues } from '../invariants.js';
 import { MINUTE_MS } from '../script.js';
 import { check, messages, words, type Conversation, type Talk } from './talk.js';

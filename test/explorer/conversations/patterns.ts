@@ -1,7 +1,7 @@
 /* The operators of SNS's filter policies and EventBridge's patterns, each with values that just match and just miss. */
-import { arnOf } from '../../rig/clients/aws.js';
-import { eventBridge } from '../../rig/clients/eventbridge.js';
-import { sns } from '../../rig/clients/sns.js';
+import { arnOf } from '../../support/uniform-clients/aws.js';
+import { eventBridge } from '../../support/uniform-clients/eventbridge.js';
+import { sns } from '../../support/uniform-clients/sns.js';
 import type { Conversation, Talk } from './talk.js';
 
 type Row = readonly [rule: object, hits: readonly unknown[], misses: readonly unknown[]];

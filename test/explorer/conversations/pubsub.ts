@@ -1,4 +1,4 @@
-import { pubSub, subscriptionOf } from '../../rig/clients/pubsub.js';
+import { pubSub, subscriptionOf } from '../../support/uniform-clients/pubsub.js';
 import { MINUTE_MS } from '../script.js';
 import { messages, check, fields, refuses, setting, type Conversation, type Talk } from './talk.js';
 

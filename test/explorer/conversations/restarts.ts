@@ -1,13 +1,13 @@
 /* State that the model does not have must pass a kill and a clean restart too. */
 import { generate, type Packet } from 'mqtt-packet';
-import { amqp } from '../../rig/clients/amqp.js';
-import { requestsTo } from '../../rig/clients/kafka-requests.js';
-import { kafka } from '../../rig/clients/kafka.js';
-import { encodePublish, type MqttConnection } from '../../rig/clients/mqtt-connection.js';
-import { mqtt, persistent } from '../../rig/clients/mqtt.js';
-import { native } from '../../rig/clients/native.js';
-import { serviceBus } from '../../rig/clients/service-bus.js';
-import { sqs } from '../../rig/clients/sqs.js';
+import { amqp } from '../../support/uniform-clients/amqp.js';
+import { requestsTo } from '../../support/uniform-clients/kafka-requests.js';
+import { kafka } from '../../support/uniform-clients/kafka.js';
+import { encodePublish, type MqttConnection } from '../../support/uniform-clients/mqtt-connection.js';
+import { mqtt, persistent } from '../../support/uniform-clients/mqtt.js';
+import { native } from '../../support/uniform-clients/native.js';
+import { serviceBus } from '../../support/uniform-clients/service-bus.js';
+import { sqs } from '../../support/uniform-clients/sqs.js';
 import { MINUTE_MS } from '../script.js';
 import { holds } from './amqp.js';
 import { idempotentProducer } from './kafka.js';

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
-import { amqp } from '../../rig/clients/amqp.js';
-import { eventBridge } from '../../rig/clients/eventbridge.js';
-import { kafka } from '../../rig/clients/kafka.js';
-import { native } from '../../rig/clients/native.js';
-import { pubSub } from '../../rig/clients/pubsub.js';
-import { sqs } from '../../rig/clients/sqs.js';
+import { amqp } from '../../support/uniform-clients/amqp.js';
+import { eventBridge } from '../../support/uniform-clients/eventbridge.js';
+import { kafka } from '../../support/uniform-clients/kafka.js';
+import { native } from '../../support/uniform-clients/native.js';
+import { pubSub } from '../../support/uniform-clients/pubsub.js';
+import { sqs } from '../../support/uniform-clients/sqs.js';
 import { holds } from './amqp.js';
 import { consume } from './native.js';
 import { bodies, check, words, contains, messages, type Conversation, type Talk } from './talk.js';

@@ -1,7 +1,7 @@
 /* The times at which schedules fire, and the ranges that replays cover. */
-import { arnOf } from '../../rig/clients/aws.js';
-import { eventBridge } from '../../rig/clients/eventbridge.js';
-import { sqs } from '../../rig/clients/sqs.js';
+import { arnOf } from '../../support/uniform-clients/aws.js';
+import { eventBridge } from '../../support/uniform-clients/eventbridge.js';
+import { sqs } from '../../support/uniform-clients/sqs.js';
 import { DAY_MINUTES, MINUTE_MS } from '../script.js';
 import { words, type Conversation, type Talk } from './talk.js';
 

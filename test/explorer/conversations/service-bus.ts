@@ -1,5 +1,5 @@
 import type { ServiceBusReceivedMessage, ServiceBusReceiver } from '@azure/service-bus';
-import { serviceBus } from '../../rig/clients/service-bus.js';
+import { serviceBus } from '../../support/uniform-clients/service-bus.js';
 import { MINUTE_MS } from '../script.js';
 import { check, words, fields, refuses, setting, type Conversation, type Talk } from './talk.js';
 

@@ -1,5 +1,5 @@
 /* The settings of Kafka's groups that the model does not have. */
-import { kafka } from '../../rig/clients/kafka.js';
+import { kafka } from '../../support/uniform-clients/kafka.js';
 import { configureGroup, deleteGroup, kafkaWire, ShareConsumer } from '../clients/kafka-share.js';
 import { MINUTE_MS } from '../script.js';
 import { bodies, check, fields, messages, refuses, setting, type Conversation, type Talk } from './talk.js';

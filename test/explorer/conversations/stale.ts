@@ -2,12 +2,12 @@
  * A handle, a lock or an epoch that has been replaced must no longer have any effect. Only the handle of a standard SQS queue still changes
  * the visibility timeout, as on AWS.
  */
-import { requestsTo } from '../../rig/clients/kafka-requests.js';
-import { kafka } from '../../rig/clients/kafka.js';
-import { native } from '../../rig/clients/native.js';
-import { pubSub, subscriptionOf } from '../../rig/clients/pubsub.js';
-import { serviceBus } from '../../rig/clients/service-bus.js';
-import { sqs } from '../../rig/clients/sqs.js';
+import { requestsTo } from '../../support/uniform-clients/kafka-requests.js';
+import { kafka } from '../../support/uniform-clients/kafka.js';
+import { native } from '../../support/uniform-clients/native.js';
+import { pubSub, subscriptionOf } from '../../support/uniform-clients/pubsub.js';
+import { serviceBus } from '../../support/uniform-clients/service-bus.js';
+import { sqs } from '../../support/uniform-clients/sqs.js';
 import { MINUTE_MS } from '../script.js';
 import { consume } from './native.js';
 import { gets, MANUAL } from './service-bus.js';

@@ -1,8 +1,8 @@
-import { amqp } from '../../rig/clients/amqp.js';
-import type { Delivery } from '../../rig/clients/client.js';
-import { Inbox } from '../../rig/clients/parts.js';
-import { openStomp } from '../../rig/clients/stomp-session.js';
-import { stomp } from '../../rig/clients/stomp.js';
+import { amqp } from '../../support/uniform-clients/amqp.js';
+import type { Delivery } from '../../support/uniform-clients/client.js';
+import { Inbox } from '../../support/uniform-clients/parts.js';
+import { openStomp } from '../../support/uniform-clients/stomp-session.js';
+import { stomp } from '../../support/uniform-clients/stomp.js';
 import { holds } from './amqp.js';
 import { check, messages, type Conversation, type Talk } from './talk.js';
 

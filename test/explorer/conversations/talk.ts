@@ -1,6 +1,6 @@
 /* What all conversations use. To show that a message does not come, they wait for a later one. */
 import { inspect, isDeepStrictEqual } from 'node:util';
-import type { Client, Consumer, Delivery, Message } from '../../rig/clients/client.js';
+import type { Client, Consumer, Delivery, Message } from '../../support/uniform-clients/client.js';
 import { Violation } from '../compare.js';
 import { optionsOf } from '../fields/paths.js';
 import { countQueues } from '../invariants.js';

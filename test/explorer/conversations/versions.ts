@@ -1,5 +1,5 @@
 /* What differs between the versions of RabbitMQ for a consumer that stays connected. It follows the version of the script's broker. */
-import { amqp } from '../../rig/clients/amqp.js';
+import { amqp } from '../../support/uniform-clients/amqp.js';
 import { startIdleConsumer } from '../clients/amqp.js';
 import { isSince } from '../model/rabbitmq.js';
 import { MINUTE_MS } from '../script.js';

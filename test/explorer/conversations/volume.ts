@@ -1,10 +1,10 @@
 /* Enough messages to fill the memory, the pages of a log's index, a route's batch and a chunk of the message table. */
-import { amqp } from '../../rig/clients/amqp.js';
-import type { Client, Consumer, Delivery } from '../../rig/clients/client.js';
-import { requestsTo } from '../../rig/clients/kafka-requests.js';
-import { kafka } from '../../rig/clients/kafka.js';
-import { native } from '../../rig/clients/native.js';
-import { pubSub, subscriptionOf } from '../../rig/clients/pubsub.js';
+import { amqp } from '../../support/uniform-clients/amqp.js';
+import type { Client, Consumer, Delivery } from '../../support/uniform-clients/client.js';
+import { requestsTo } from '../../support/uniform-clients/kafka-requests.js';
+import { kafka } from '../../support/uniform-clients/kafka.js';
+import { native } from '../../support/uniform-clients/native.js';
+import { pubSub, subscriptionOf } from '../../support/uniform-clients/pubsub.js';
 import { Violation } from '../compare.js';
 import { declare, holds } from './amqp.js';
 import { tell, type Story } from './stories.js';

@@ -1,6 +1,6 @@
 /* Records a race's messages in the rig's `History`, which gives the verdict. */
-import type { Client, Consumer, Message } from '../../rig/clients/client.js';
-import type { History } from '../../rig/history/history.js';
+import type { Client, Consumer, Message } from '../../support/uniform-clients/client.js';
+import type { History } from '../../support/history/history.js';
 import { Violation } from '../compare.js';
 import { countQueues } from '../invariants.js';
 import type { World } from '../world/world.js';

@@ -2,15 +2,15 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { generate } from 'mqtt-packet';
 import type { EventContext } from 'rhea';
-import { amqp } from '../../rig/clients/amqp.js';
-import { encode, Peer } from '../../rig/clients/amqp10-peer.js';
-import type { Endpoint, Protocol } from '../../rig/clients/client.js';
-import { encodePublish, MqttConnection } from '../../rig/clients/mqtt-connection.js';
-import { mqtt, persistent } from '../../rig/clients/mqtt.js';
-import { Lifetime } from '../../rig/clients/parts.js';
-import { serviceBus } from '../../rig/clients/service-bus.js';
-import { openStomp } from '../../rig/clients/stomp-session.js';
-import { stomp } from '../../rig/clients/stomp.js';
+import { amqp } from '../../support/uniform-clients/amqp.js';
+import { encode, Peer } from '../../support/uniform-clients/amqp10-peer.js';
+import type { Endpoint, Protocol } from '../../support/uniform-clients/client.js';
+import { encodePublish, MqttConnection } from '../../support/uniform-clients/mqtt-connection.js';
+import { mqtt, persistent } from '../../support/uniform-clients/mqtt.js';
+import { Lifetime } from '../../support/uniform-clients/parts.js';
+import { serviceBus } from '../../support/uniform-clients/service-bus.js';
+import { openStomp } from '../../support/uniform-clients/stomp-session.js';
+import { stomp } from '../../support/uniform-clients/stomp.js';
 import type { RelayClient } from '../race-script.js';
 
 export interface RelayConnection {

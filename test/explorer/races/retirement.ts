@@ -1,8 +1,8 @@
 /* Deletes AMQP queues while messages are on their way to them. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Channel } from 'amqplib';
-import { amqp, type AmqpClient } from '../../rig/clients/amqp.js';
-import { History } from '../../rig/history/history.js';
+import { amqp, type AmqpClient } from '../../support/uniform-clients/amqp.js';
+import { History } from '../../support/history/history.js';
 import { Violation } from '../compare.js';
 import type { Retirement } from '../race-script.js';
 import type { World } from '../world/world.js';

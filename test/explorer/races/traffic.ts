@@ -1,17 +1,21 @@
 /* Clients that are busy while the broker stops. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { amqp } from '../../rig/clients/amqp.js';
-import { amqp10 } from '../../rig/clients/amqp10.js';
-import type { Protocol } from '../../rig/clients/client.js';
-import { kafka } from '../../rig/clients/kafka.js';
-import type { MqttConnection, MqttDelivery, MqttOptions } from '../../rig/clients/mqtt-connection.js';
-import { mqtt, persistent } from '../../rig/clients/mqtt.js';
-import { native } from '../../rig/clients/native.js';
-import { pubSub } from '../../rig/clients/pubsub.js';
-import { serviceBus } from '../../rig/clients/service-bus.js';
-import { sqs } from '../../rig/clients/sqs.js';
-import { stomp } from '../../rig/clients/stomp.js';
-import { History } from '../../rig/history/history.js';
+import { amqp } from '../../support/uniform-clients/amqp.js';
+import { amqp10 } from '../../support/uniform-clients/amqp10.js';
+import type { Protocol } from '../../support/uniform-clients/client.js';
+import { kafka } from '../../support/uniform-clients/kafka.js';
+import type {
+  MqttConnection,
+  MqttDelivery,
+  MqttOptions,
+} from '../../support/uniform-clients/mqtt-connection.js';
+import { mqtt, persistent } from '../../support/uniform-clients/mqtt.js';
+import { native } from '../../support/uniform-clients/native.js';
+import { pubSub } from '../../support/uniform-clients/pubsub.js';
+import { serviceBus } from '../../support/uniform-clients/service-bus.js';
+import { sqs } from '../../support/uniform-clients/sqs.js';
+import { stomp } from '../../support/uniform-clients/stomp.js';
+import { History } from '../../support/history/history.js';
 import type { Relay, Sender, Traffic, Worker } from '../race-script.js';
 import type { World } from '../world/world.js';
 import { collect, consumeAll, sendRecorded } from './accounts.js';

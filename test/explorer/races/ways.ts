@@ -1,10 +1,10 @@
 /* The ways in which a message can be under way to an AMQP queue. */
 import type { Message, Options } from 'amqplib';
-import { amqp, type AmqpClient } from '../../rig/clients/amqp.js';
-import { amqp10 } from '../../rig/clients/amqp10.js';
-import type { Protocol } from '../../rig/clients/client.js';
-import { stomp } from '../../rig/clients/stomp.js';
-import type { History } from '../../rig/history/history.js';
+import { amqp, type AmqpClient } from '../../support/uniform-clients/amqp.js';
+import { amqp10 } from '../../support/uniform-clients/amqp10.js';
+import type { Protocol } from '../../support/uniform-clients/client.js';
+import { stomp } from '../../support/uniform-clients/stomp.js';
+import type { History } from '../../support/history/history.js';
 import type { Way } from '../race-script.js';
 import type { World } from '../world/world.js';
 import { sendRecorded } from './accounts.js';

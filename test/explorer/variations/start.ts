@@ -1,5 +1,5 @@
 /* How a broker starts under variations. */
-import type { Login } from '../../rig/clients/client.js';
+import type { Login } from '../../support/uniform-clients/client.js';
 import { ADMIN, changesBroker, groupModeOf, rowOf, USER, type Variation } from './table.js';
 
 /**

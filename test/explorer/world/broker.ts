@@ -3,7 +3,7 @@ import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Login } from '../../rig/clients/client.js';
+import type { Login } from '../../support/uniform-clients/client.js';
 import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
 import { startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 import { temporaryFolder } from '../../support/harness/folder.js';

@@ -1,6 +1,6 @@
 /* What the steps of `route-script.ts` do to the broker. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { amqp } from '../../rig/clients/amqp.js';
+import { amqp } from '../../support/uniform-clients/amqp.js';
 import { SCHEMAS } from '../model/routes/schemas.js';
 import type { World } from './world.js';
 

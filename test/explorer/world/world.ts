@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Client, Endpoint, Guarantees } from '../../rig/clients/client.js';
+import type { Client, Endpoint, Guarantees } from '../../support/uniform-clients/client.js';
 import { Violation } from '../compare.js';
 import type { KnownFault } from '../known-faults.js';
 import { KINDS } from '../model/kinds/index.js';

@@ -2,8 +2,8 @@
 import type { Step } from '../plan.js';
 import { IN_CLONE, NO_ENGINE, NPM_CI, SECURED, type Recipes } from './common.js';
 
-const secured = (count: number): Step => ({ count, testedBy: 'test/system/deploy/secured.test.ts' });
-const onKubernetes = (file: string): Step => ({ testedBy: `test/kubernetes/${file}.test.ts` });
+const secured = (count: number): Step => ({ count, testedBy: 'test/deploy/files/secured.test.ts' });
+const onKubernetes = (file: string): Step => ({ testedBy: `test/deploy/kubernetes/${file}.test.ts` });
 const rendered = (prints: string): Step => ({ replace: { 'helm install': 'helm template' }, prints });
 const chartValues = (prints: string): Step => ({
   run: 'helm template polymq deploy/helm/polymq --set image.repository=polymq --values "$FILE"',
@@ -130,7 +130,7 @@ export const OPERATION: Recipes = {
   'docs/reference/own-nats.md': {
     ...WITH_NATS,
     blocks: {
-      '## NATS settings': { count: 2, testedBy: 'test/system/deploy/nats-settings.test.ts' },
+      '## NATS settings': { count: 2, testedBy: 'test/deploy/files/nats-settings.test.ts' },
       'permissions {': { testedBy: 'test/system/nats/permissions.test.ts' },
     },
   },
@@ -144,7 +144,7 @@ export const OPERATION: Recipes = {
   },
   'docs/cluster-hosts.md': {
     blocks: {
-      "# A cluster's hosts": { count: 12, testedBy: 'test/fault/cluster/host-procedures.test.ts' },
+      "# A cluster's hosts": { count: 12, testedBy: 'test/cluster-faults/hosts/host-procedures.test.ts' },
     },
   },
   'docs/security.md': {

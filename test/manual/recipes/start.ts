@@ -3,7 +3,7 @@ import { codeOf } from '../blocks.js';
 import type { Step } from '../plan.js';
 import { IN_CLONE, NO_ENGINE, NPM_CI, SECURED, type Recipes } from './common.js';
 
-const SAMPLES = '"$CLONE"/test/interop/import/samples';
+const SAMPLES = '"$CLONE"/test/clients/import/samples';
 const COPY_EMULATOR_CONFIG = `cat > Config.json << 'EOF'\n${codeOf('docs/migrate/service-bus-emulator.md', 'UserConfig').join('')}EOF`;
 const NEW_PROJECT = 'cd "$(mktemp -d)"\nnpm init --yes > /dev/null';
 const RABBITMQ = ['"$CACHE/rabbitmq/lib/rabbitmq/sbin/rabbitmq-server"'];
@@ -14,7 +14,7 @@ until curl -fsS -u ops:secret old:15672/api/queues/%2F/orders | grep -q '"publis
 
 const inDevImage = (count: number): Step => ({
   count,
-  testedBy: 'test/system/deploy/migration-pages.test.ts',
+  testedBy: 'test/deploy/files/migration-pages.test.ts',
 });
 const migration = (files: number) => ({
   '## Change the image': inDevImage(1 + files),
@@ -75,7 +75,7 @@ export const START: Recipes = {
         after: 'stop_server',
       },
       '/path/to/polymq-': { before: NEW_PROJECT, after: 'npx --no polymq config' },
-      'git+file': { testedBy: 'test/install/git.test.ts' },
+      'git+file': { testedBy: 'test/deploy/install/git.test.ts' },
     },
   },
   'docs/reference/packages.md': { setUp: '', blocks: { startPolymq: { prints: 'SQS and SNS are at' } } },
@@ -141,7 +141,10 @@ export const START: Recipes = {
   'docs/migrate/kafka.md': {
     blocks: {
       ...migration(0),
-      '## Move a running cluster': { count: 2, testedBy: 'test/system/clients/kafka/mirror-maker.test.ts' },
+      '## Move a running cluster': {
+        count: 2,
+        testedBy: 'test/system/other-languages/kafka/mirror-maker.test.ts',
+      },
     },
   },
   'docs/migrate/kubemq.md': {
@@ -158,7 +161,7 @@ export const START: Recipes = {
   },
   'docs/migrate/rabbitmq-back.md': {
     blocks: {
-      '# Go back to RabbitMQ': { count: 4, testedBy: 'test/system/clients/amqp/going-back.test.ts' },
+      '# Go back to RabbitMQ': { count: 4, testedBy: 'test/system/other-languages/amqp/going-back.test.ts' },
     },
   },
   'docs/migrate/rabbitmq.md': {
@@ -174,7 +177,7 @@ export const START: Recipes = {
         after: 'polymq peek amqp.default.orders',
         prints: 'from-rabbitmq',
       },
-      'sleep 6': { testedBy: 'test/system/clients/amqp/migration/following.test.ts' },
+      'sleep 6': { testedBy: 'test/system/other-languages/amqp/migration/following.test.ts' },
     },
   },
 };

@@ -6,9 +6,9 @@ import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { BROKER_WAIT_MS } from '../../../src/app/cli/completion/values.js';
 import { runProgram } from '../../../src/app/cli/program.js';
 import { ManualClock } from '../../../src/base/clock.js';
-import { useSecuredServer } from '../../interop/security/secured-server.js';
+import { useSecuredServer } from '../../clients/security/secured-server.js';
 import { urlOf, useServer } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/clients/admin-api.js';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
 import { freePort } from '../../support/harness/free-port.js';
 
 type Environment = Readonly<Record<string, string>>;

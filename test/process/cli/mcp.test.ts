@@ -7,11 +7,11 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { RESULT_LIMITS } from '../../../src/app/cli/mcp/results.js';
 import type { RunningBroker } from '../../../src/app/index.js';
 import type { Clock } from '../../../src/base/clock.js';
-import { useSecuredServer } from '../../interop/security/secured-server.js';
+import { useSecuredServer } from '../../clients/security/secured-server.js';
 import { programArguments } from '../../support/broker/process.js';
 import { urlOf, useServer } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/clients/admin-api.js';
-import { connectClient, mcpInProcess } from '../../support/clients/mcp.js';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
+import { connectClient, mcpInProcess } from '../../support/protocol-helpers/mcp.js';
 import { freePort } from '../../support/harness/free-port.js';
 
 const WRITE_TOOLS = ['send_message', 'create_resource', 'delete_resource', 'purge_queue', 'redrive_messages'];

@@ -1,11 +1,11 @@
 import { connect } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { channelName } from '../../../src/core/channel-name.js';
-import { bodies } from '../../interop/aws/aws-server.js';
-import { useSecuredServer } from '../../interop/security/secured-server.js';
+import { bodies } from '../../clients/aws/aws-server.js';
+import { useSecuredServer } from '../../clients/security/secured-server.js';
 import { runCli, type CliResult } from '../../support/broker/cli.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
-import { SdkClients } from '../../support/clients/sdk-clients.js';
+import { SdkClients } from '../../support/protocol-helpers/sdk-clients.js';
 import { startServer, urlOf, useServer } from '../../support/broker/server.js';
 
 const RAW = { RawMessageDelivery: 'true' };

@@ -4,7 +4,7 @@ import { ListSubscriptionsCommand, PublishCommand, SNSClient } from '@aws-sdk/cl
 import { afterEach, expect, it } from 'vitest';
 import { readConfig } from '../../../src/app/read-config.js';
 import type { RunningBroker } from '../../../src/app/index.js';
-import { confirm, Hook } from '../../interop/aws/sns-rig.js';
+import { confirm, Hook } from '../../clients/aws/sns-rig.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { startServer, urlOf } from '../../support/broker/server.js';
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import type { OpenBroker } from '../../../src/core/broker.js';
-import { arnOf, clientsAt, startReceiver } from '../../interop/eventbridge/rig.js';
+import { arnOf, clientsAt, startReceiver } from '../../clients/eventbridge/rig.js';
 import { runCli } from '../../support/broker/cli.js';
 import { folderWith, startDev } from '../../support/broker/dev.js';
 import { spawnBroker } from '../../support/broker/process.js';

@@ -8,13 +8,13 @@ import { ManualClock } from '../../../src/base/clock.js';
 import { installHooks } from '../../../src/connectors/kit/core-hooks.js';
 import { LOGIN_MS_MAX } from '../../../src/connectors/kit/hosting/login-deadline.js';
 import { channelName } from '../../../src/core/channel-name.js';
-import { AdminApi } from '../../support/clients/admin-api.js';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { freePort } from '../../support/harness/free-port.js';
 import { askLines, LinesClient, linesConfig } from '../../support/lines-connector/client.js';
 import { linesDescriptor } from '../../support/lines-connector/descriptor.js';
 import { warningLog } from '../../support/cluster/nats-node.js';
-import { NativeClient } from '../../support/clients/native-client.js';
+import { NativeClient } from '../../support/protocol-helpers/native-client.js';
 
 const defaults = vi.hoisted(() => ({ port: 0 }));
 

@@ -1,4 +1,4 @@
-import { startBroker } from '../../conformance/support/brokers.js';
+import { startBroker } from '../../connector-rules/support/brokers.js';
 import { SignJWT } from 'jose';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
@@ -13,7 +13,7 @@ import type {
 } from '../../../src/connectors/kit/hosting/protocol.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import type { BrokerError } from '../../../src/core/errors.js';
-import { AdminApi } from '../../support/clients/admin-api.js';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
 import { askLines, LinesClient } from '../../support/lines-connector/client.js';
 import { linesDescriptor } from '../../support/lines-connector/descriptor.js';
 import { linesProtocol } from '../../support/lines-connector/protocol.js';

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { useBroker } from '../../conformance/support/brokers.js';
+import { useBroker } from '../../connector-rules/support/brokers.js';
 import { runCli } from '../../support/broker/cli.js';
-import { AdminApi, pathOf } from '../../support/clients/admin-api.js';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
 
 const broker = useBroker({ TEST_API_ENABLE: 'true' });
 const api = (): AdminApi => new AdminApi(broker());

@@ -10,11 +10,11 @@ import { silentLog } from '../../../src/base/log.js';
 import { runCli } from '../../support/broker/cli.js';
 import { FREE_PORTS } from '../../support/broker/dev.js';
 import { loopbackEnvironment } from '../../support/broker/process.js';
-import { AdminApi } from '../../support/clients/admin-api.js';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { askLines, linesConfig } from '../../support/lines-connector/client.js';
 import type { LinesConfig } from '../../support/lines-connector/config.js';
-import { getJson, listResources, ResourceClient } from '../../support/clients/resources.js';
+import { getJson, listResources, ResourceClient } from '../../support/protocol-helpers/resources.js';
 
 // The one line that adds the connector to the list.
 vi.mock('../../../src/app/connector-list.js', async (original) => ({

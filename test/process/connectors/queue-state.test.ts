@@ -1,9 +1,9 @@
-import { useBroker } from '../../conformance/support/brokers.js';
+import { useBroker } from '../../connector-rules/support/brokers.js';
 import { connect } from 'amqplib';
 import { connectAsync } from 'mqtt';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { channelName } from '../../../src/core/channel-name.js';
-import { AdminApi } from '../../support/clients/admin-api.js';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
 
 const DAY_MS = 86_400_000;
 const broker = useBroker({

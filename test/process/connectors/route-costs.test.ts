@@ -1,4 +1,4 @@
-import { startBroker } from '../../conformance/support/brokers.js';
+import { startBroker } from '../../connector-rules/support/brokers.js';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { BodyBudget } from '../../../src/base/body-budget.js';
 import { ManualClock } from '../../../src/base/clock.js';
@@ -6,7 +6,7 @@ import { nextTurn } from '../../../src/base/turn.js';
 import { ResourceManager } from '../../../src/connectors/kit/resources/resource-manager.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { LogService } from '../../../src/core/log/log-service.js';
-import { AdminApi, pathOf } from '../../support/clients/admin-api.js';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
 
 const MIB = 2 ** 20;
 const poll = <T>(read: () => T) => expect.poll(read, { interval: 5, timeout: 20_000 });

@@ -1,10 +1,10 @@
-import { startBroker, useBroker } from '../../conformance/support/brokers.js';
+import { startBroker, useBroker } from '../../connector-rules/support/brokers.js';
 import { connect } from 'amqplib';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
 import { channelName } from '../../../src/core/channel-name.js';
-import { clientsAt } from '../../interop/eventbridge/rig.js';
-import { AdminApi, pathOf } from '../../support/clients/admin-api.js';
+import { clientsAt } from '../../clients/eventbridge/rig.js';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { TAPPED, internalSubscriptionsAtCreation } from '../../support/broker/late-topics.js';
 

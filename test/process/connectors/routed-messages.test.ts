@@ -1,4 +1,4 @@
-import { startBroker, useBroker } from '../../conformance/support/brokers.js';
+import { startBroker, useBroker } from '../../connector-rules/support/brokers.js';
 import { connect } from 'amqplib';
 import { Kafka, logLevel, Partitioners, type KafkaMessage } from 'kafkajs';
 import { connectAsync, type IPublishPacket } from 'mqtt';
@@ -8,7 +8,7 @@ import { channelName } from '../../../src/core/channel-name.js';
 import { featuresInUse } from '../../../src/core/ports/store-features.js';
 import { runCli } from '../../support/broker/cli.js';
 import { urlOf } from '../../support/broker/server.js';
-import { AdminApi, pathOf } from '../../support/clients/admin-api.js';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 
 interface Shown {

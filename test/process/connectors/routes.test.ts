@@ -1,4 +1,4 @@
-import { polymq, startBroker, useBroker } from '../../conformance/support/brokers.js';
+import { polymq, startBroker, useBroker } from '../../connector-rules/support/brokers.js';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
@@ -6,7 +6,7 @@ import type { RunningBroker } from '../../../src/app/index.js';
 import { readConfig } from '../../../src/app/read-config.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { urlOf } from '../../support/broker/server.js';
-import { AdminApi, pathOf } from '../../support/clients/admin-api.js';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 
 interface Shown {

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { expect, it, onTestFinished } from 'vitest';
 import { runProgram } from '../../../src/app/cli/program.js';
 import { SystemClock } from '../../../src/base/clock.js';
-import { record, registryAt, WITH_REGISTRY } from '../../interop/kafka/schema-registry/registry-client.js';
+import { record, registryAt, WITH_REGISTRY } from '../../clients/kafka/schema-registry/registry-client.js';
 import { folderWith } from '../../support/broker/dev.js';
 import { spawnBroker } from '../../support/broker/process.js';
 import { startServer, urlOf } from '../../support/broker/server.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { queueArn } from '../../interop/aws/sns-rig.js';
-import { AwsClients, EVENTUALLY, startHandler } from '../../interop/aws/trigger-rig.js';
+import { queueArn } from '../../clients/aws/sns-rig.js';
+import { AwsClients, EVENTUALLY, startHandler } from '../../clients/aws/trigger-rig.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { spawnBroker } from '../../support/broker/process.js';
 import { startServer } from '../../support/broker/server.js';

@@ -1,8 +1,8 @@
 // The whole broker with real clients, while its I/O threads die.
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { amqp } from '../../rig/clients/amqp.js';
-import type { Client, Protocol } from '../../rig/clients/client.js';
-import { PROTOCOLS } from '../../rig/clients/index.js';
+import { amqp } from '../../support/uniform-clients/amqp.js';
+import type { Client, Protocol } from '../../support/uniform-clients/client.js';
+import { PROTOCOLS } from '../../support/uniform-clients/index.js';
 import { metricsOf, startServer } from '../../support/broker/server.js';
 import { watchWorkers } from './listener.js';
 

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { expect } from 'vitest';
 import { WebSocket } from 'ws';
-import { NativeClient } from '../../support/clients/native-client.js';
+import { NativeClient } from '../../support/protocol-helpers/native-client.js';
 import type { Life } from './rig.js';
 
 async function manage(client: NativeClient, action: string, type: string, channel: string) {

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { connectClients, PROJECT, subscriptionName, topicName } from '../../interop/gcp/clients.js';
+import { connectClients, PROJECT, subscriptionName, topicName } from '../../clients/gcp/clients.js';
 import type { Life } from './rig.js';
 
 export const PUBSUB_LIVES: Record<string, Life> = {

@@ -2,10 +2,10 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { AmqpConnection } from '../../../bench/client/amqp.js';
 import { PubSubConnection } from '../../../bench/client/pubsub.js';
 import { SqsConnection, type SqsReceived } from '../../../bench/client/sqs.js';
-import { PROTOCOLS } from '../../rig/clients/index.js';
-import { native } from '../../rig/clients/native.js';
-import { until } from '../../rig/patience.js';
-import { Probe } from '../../rig/workload/probe.js';
+import { PROTOCOLS } from '../../support/uniform-clients/index.js';
+import { native } from '../../support/uniform-clients/native.js';
+import { until } from '../../support/harness/patience.js';
+import { Probe } from '../../support/workload/probe.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
 

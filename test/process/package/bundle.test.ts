@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { CONNECTORS } from '../../../src/app/connector-list.js';
-import { run } from '../../install/project.js';
+import { run } from '../../deploy/install/project.js';
 import { buildInto } from '../../support/broker/built-package.js';
-import { connectClient } from '../../support/clients/mcp.js';
+import { connectClient } from '../../support/protocol-helpers/mcp.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
 

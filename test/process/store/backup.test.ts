@@ -11,7 +11,7 @@ import { BACKUP_IDLE_MS } from '../../../src/ops/api/requests/limits.js';
 import { bodiesIn, restore } from '../../support/broker/backups.js';
 import { runCli } from '../../support/broker/cli.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
-import { SdkClients } from '../../support/clients/sdk-clients.js';
+import { SdkClients } from '../../support/protocol-helpers/sdk-clients.js';
 import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.js';
 
 const ORDERS = channelName('orders');

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import type { Delivery } from '../../../src/core/queue-types.js';
-import { audit, type Claim } from '../../rig/history/named-history.js';
+import { audit, type Claim } from '../../support/history/named-history.js';
 import { readLabel, type Seen } from '../../support/core/inside.js';
 
 /** What the broker has promised about a message. */

@@ -1,7 +1,7 @@
 import { connect, type Channel } from 'amqplib';
 import { AMQP_RIGHTS } from '../../../src/connectors/amqp/channel/rights.js';
 import { STOMP_RIGHTS } from '../../../src/connectors/amqp/stomp/rights.js';
-import { RawStomp } from '../../support/clients/raw-stomp.js';
+import { RawStomp } from '../../support/protocol-helpers/raw-stomp.js';
 import { api, create } from '../http.js';
 import { audited, format, guarded, held, keep, open, step, type Protocol, type Step } from '../sample.js';
 import type { Caller } from '../scene.js';

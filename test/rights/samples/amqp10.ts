@@ -1,7 +1,7 @@
 import { LINK_RIGHTS, NODE_RIGHTS } from '../../../src/connectors/amqp/amqp10/rights.js';
 import { LINK_RIGHTS as KUBEMQ_RIGHTS } from '../../../src/connectors/native/rights.js';
 import { of, type FieldsInput } from '../../../src/transport/amqp10/types/value.js';
-import { data, LinkClient, plainLogin } from '../../support/clients/amqp10-links.js';
+import { data, LinkClient, plainLogin } from '../../support/protocol-helpers/amqp10-links.js';
 import { audited, format, guarded, open, step, type Protocol, type Step } from '../sample.js';
 import type { Caller } from '../scene.js';
 import { A, B, bound, ends, filled, replyQueue, TEMPORARY } from './amqp.js';

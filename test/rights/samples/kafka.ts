@@ -4,7 +4,7 @@ import { buildBatch } from '../../../src/connectors/kafka/wire/batch/build.js';
 import type { ApiName, Requests } from '../../../src/connectors/kafka/wire/codec.js';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/gen/error-codes.js';
 import type { Sparse } from '../../../src/connectors/kafka/wire/schema.js';
-import { KafkaWireClient } from '../../support/clients/kafka-wire.js';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
 import {
   audited,
   failing,
@@ -19,7 +19,7 @@ import {
   type Step,
 } from '../sample.js';
 import { SECRET, type Caller } from '../scene.js';
-import { scramCredential } from '../../support/clients/kafka-logins.js';
+import { scramCredential } from '../../support/protocol-helpers/kafka-logins.js';
 
 async function logIn(caller: Caller): Promise<KafkaWireClient> {
   const client = await KafkaWireClient.connect(caller.port('kafka'));

@@ -1,6 +1,6 @@
 import type { IConnectPacket, Packet } from 'mqtt-packet';
 import { MQTT_RIGHTS } from '../../../src/connectors/mqtt/topics/declarations.js';
-import { persistent, RawMqtt } from '../../support/clients/mqtt-wire.js';
+import { persistent, RawMqtt } from '../../support/protocol-helpers/mqtt-wire.js';
 import { api } from '../http.js';
 import { format, guarded, held, open, step, witnessed, type Protocol, type Step } from '../sample.js';
 import type { Caller } from '../scene.js';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { WebSocket } from 'ws';
 import { MANAGEMENT_CHANNEL } from '../../../src/connectors/native/channels/manage-channels.js';
 import { CHANNEL_RIGHTS, NATIVE_RIGHTS } from '../../../src/connectors/native/rights.js';
-import { NativeClient } from '../../support/clients/native-client.js';
+import { NativeClient } from '../../support/protocol-helpers/native-client.js';
 import {
   audited,
   eventually,

@@ -3,7 +3,7 @@ import { fromBinary, fromJson, toBinary, toJson, type JsonObject } from '@bufbui
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
 import { PUBSUB_ACCESS } from '../../../src/connectors/gcp/requests/declarations.js';
 import { REST_ROUTES } from '../../../src/connectors/gcp/rest/routes.js';
-import { callOf, METHODS } from '../../interop/security/pubsub-calls.js';
+import { callOf, METHODS } from '../../clients/security/pubsub-calls.js';
 import { callHttp } from '../http.js';
 import {
   audited,

@@ -3,7 +3,7 @@ import { encodeMessage } from '../../../src/transport/amqp10/message/build.js';
 import { as, of, type FieldsInput } from '../../../src/transport/amqp10/types/value.js';
 import { Agent } from 'node:http';
 import { ServiceBusAdministrationClient } from '@azure/service-bus';
-import { data } from '../../support/clients/amqp10-links.js';
+import { data } from '../../support/protocol-helpers/amqp10-links.js';
 import { api, create } from '../http.js';
 import {
   audited,

@@ -6,7 +6,7 @@ import type { GroupLock } from '../../../src/core/lock-types.js';
 import { COMMITS, useStoreFeature } from '../../../src/core/ports/store-features.js';
 import type { Delivery } from '../../../src/core/queue-types.js';
 import type { Change } from '../../../src/core/registry/types.js';
-import { audit } from '../../rig/history/named-history.js';
+import { audit } from '../../support/history/named-history.js';
 import { Violation } from '../history.js';
 import { orRefusal } from './calls.js';
 import { GROUP_SEPARATOR, LOCKED, RESULTS } from './channels.js';

@@ -16,7 +16,7 @@ import type {
 } from '../../../src/transport/amqp10/dialect.js';
 import type { Limits } from '../../../src/transport/amqp10/limits.js';
 import type { ErrorInfo } from '../../../src/transport/amqp10/types/errors.js';
-import { attachFields, WireClient, type WireAttach } from '../clients/amqp10-wire.js';
+import { attachFields, WireClient, type WireAttach } from '../protocol-helpers/amqp10-wire.js';
 import { MemoryStream } from './memory-stream.js';
 import { quietTurns } from '../harness/turns.js';
 

@@ -1,6 +1,6 @@
 import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root, run } from '../../install/project.js';
+import { root, run } from '../../deploy/install/project.js';
 import { isBuildFresh } from './process.js';
 
 const BUILD_SCRIPTS = ['build-modules', 'build-bundle', 'build-vendor', 'build-testing-entry'];

@@ -17,7 +17,7 @@ const GOLDEN = JSON.parse(
   readFileSync(new URL('java-batches.golden.json', import.meta.url), 'utf8'),
 ) as Record<string, string>;
 
-/** What test/system/clients/kafka/java/Batches.java printed. The last three are compressed records without a batch header. */
+/** What test/system/other-languages/kafka/java/Batches.java printed. The last three are compressed records without a batch header. */
 export function javaBytes(
   name: Compression | 'commit' | 'abort' | 'bareSnappy' | 'sizedZstd' | 'checkedLz4',
 ): Buffer {

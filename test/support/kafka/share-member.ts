@@ -3,7 +3,7 @@ import { splitBatches } from '../../../src/connectors/kafka/wire/batch/header.js
 import { readRecords } from '../../../src/connectors/kafka/wire/batch/records.js';
 import { errorName } from '../../../src/connectors/kafka/wire/errors.js';
 import type { ShareFetchRequest } from '../../../src/connectors/kafka/wire/gen/messages.js';
-import type { KafkaWireClient } from '../clients/kafka-wire.js';
+import type { KafkaWireClient } from '../protocol-helpers/kafka-wire.js';
 
 const TYPES = ['gap', 'accept', 'release', 'reject', 'renew'] as const;
 

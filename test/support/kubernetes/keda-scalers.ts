@@ -6,12 +6,12 @@ import { SQS } from '@aws-sdk/client-sqs';
 import { connect } from 'amqplib';
 import kafkajs, { type SASLOptions } from 'kafkajs';
 import { expect } from 'vitest';
-import { openAws } from '../../rig/clients/aws.js';
-import type { Endpoint } from '../../rig/clients/client.js';
-import { NO_RETRY } from '../../rig/clients/kafka-cluster.js';
-import { native } from '../../rig/clients/native.js';
-import { addressOf, Lifetime, openSocket } from '../../rig/clients/parts.js';
-import { seriesOf } from '../deploy/monitoring.js';
+import { openAws } from '../uniform-clients/aws.js';
+import type { Endpoint } from '../uniform-clients/client.js';
+import { NO_RETRY } from '../uniform-clients/kafka-cluster.js';
+import { native } from '../uniform-clients/native.js';
+import { addressOf, Lifetime, openSocket } from '../uniform-clients/parts.js';
+import { seriesOf } from '../deploy-files/monitoring.js';
 import { temporaryFolder } from '../harness/folder.js';
 import { callApi, endpointAt, type Texts } from './examples.js';
 

@@ -1,12 +1,12 @@
 // Checks KEDA's examples against a broker, in which it creates known backlogs and removes them afterwards.
 import { expect } from 'vitest';
-import { amqp } from '../../rig/clients/amqp.js';
-import type { Endpoint, Protocol } from '../../rig/clients/client.js';
-import { KafkaCluster } from '../../rig/clients/kafka-cluster.js';
-import { native } from '../../rig/clients/native.js';
-import { Lifetime } from '../../rig/clients/parts.js';
-import { pubSub } from '../../rig/clients/pubsub.js';
-import { sqs } from '../../rig/clients/sqs.js';
+import { amqp } from '../uniform-clients/amqp.js';
+import type { Endpoint, Protocol } from '../uniform-clients/client.js';
+import { KafkaCluster } from '../uniform-clients/kafka-cluster.js';
+import { native } from '../uniform-clients/native.js';
+import { Lifetime } from '../uniform-clients/parts.js';
+import { pubSub } from '../uniform-clients/pubsub.js';
+import { sqs } from '../uniform-clients/sqs.js';
 import { ask, withExample, type Example, type Texts } from './examples.js';
 import { expectQueryResult, readTrigger, type Trigger } from './keda-scalers.js';
 

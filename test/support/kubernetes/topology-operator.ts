@@ -2,8 +2,8 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { connect } from 'amqplib';
 import { expect } from 'vitest';
-import type { Endpoint, Login } from '../../rig/clients/client.js';
-import { addressOf } from '../../rig/clients/parts.js';
+import type { Endpoint, Login } from '../uniform-clients/client.js';
+import { addressOf } from '../uniform-clients/parts.js';
 import { ask, callApi, endpointAt, withExample, type Example } from './examples.js';
 
 const LISTENER = 'amqp-management';

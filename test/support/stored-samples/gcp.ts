@@ -5,7 +5,7 @@ import {
   subscriptionName,
   topicName,
   type Clients,
-} from '../../interop/gcp/clients.js';
+} from '../../clients/gcp/clients.js';
 import type { Carried, PortOf } from './contents.js';
 
 const topic = topicName('readings');

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import { NativeClient } from '../clients/native-client.js';
-import type { ReceivedMessage } from '../clients/native-shapes.js';
+import { NativeClient } from '../protocol-helpers/native-client.js';
+import type { ReceivedMessage } from '../protocol-helpers/native-shapes.js';
 import type { Carried, PortOf } from './contents.js';
 
 const LARGE_BYTES = 3 << 20;

@@ -4,7 +4,7 @@ import { chromium, type Browser, type Page } from 'playwright-core';
 import { build } from 'vite';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { channelName } from '../../../src/core/channel-name.js';
-import { callSqs } from '../../interop/security/aws-calls.js';
+import { callSqs } from '../../clients/security/aws-calls.js';
 import { program } from '../../support/harness/foreign.js';
 import { useServer } from '../../support/broker/server.js';
 

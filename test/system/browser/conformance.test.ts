@@ -1,9 +1,9 @@
-import { useBroker } from '../../conformance/support/brokers.js';
+import { useBroker } from '../../connector-rules/support/brokers.js';
 import { chromium, type Page } from 'playwright-core';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { EACH_QUEUE_DRIVER, openQueue } from '../../conformance/support/clients.js';
+import { EACH_QUEUE_DRIVER, openQueue } from '../../connector-rules/support/clients.js';
 import { urlOf } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/clients/admin-api.js';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
 import { DESKTOP, showView } from '../../support/console/console-pages.js';
 import { program } from '../../support/harness/foreign.js';
 

@@ -1,6 +1,6 @@
 import axe from 'axe-core';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { useSecuredServer } from '../../interop/security/secured-server.js';
+import { useSecuredServer } from '../../clients/security/secured-server.js';
 import { PHONE, showView } from '../../support/console/console-pages.js';
 import { urlOf } from '../../support/broker/server.js';
 import { found, useConsole } from './console-fixture.js';

@@ -1,8 +1,8 @@
 import { chromium } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
 import { urlOf, useServer } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/clients/admin-api.js';
-import { persistent, RawMqtt } from '../../support/clients/mqtt-wire.js';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
+import { persistent, RawMqtt } from '../../support/protocol-helpers/mqtt-wire.js';
 import { DESKTOP, showView } from '../../support/console/console-pages.js';
 import { program } from '../../support/harness/foreign.js';
 

@@ -1,7 +1,7 @@
 import { chromium } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
-import { INCIDENTS } from '../../cross/problems/incidents/index.js';
-import { useScenes } from '../../cross/problems/scene.js';
+import { INCIDENTS } from '../../clients/cross-protocol/problems/incidents/index.js';
+import { useScenes } from '../../clients/cross-protocol/problems/scene.js';
 import { urlOf } from '../../support/broker/server.js';
 import { DESKTOP } from '../../support/console/console-pages.js';
 import { found, PATIENCE } from './console-fixture.js';

@@ -1,7 +1,7 @@
 import axe from 'axe-core';
 import { chromium } from 'playwright-core';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ORDER, register, startWithSchemas } from '../../interop/kafka/schema-rig.js';
+import { ORDER, register, startWithSchemas } from '../../clients/kafka/schema-rig.js';
 import { urlOf } from '../../support/broker/server.js';
 import { DESKTOP, showView } from '../../support/console/console-pages.js';
 import { program } from '../../support/harness/foreign.js';

@@ -1,6 +1,6 @@
 import { chromium, type Browser, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Namespace } from '../../interop/service-bus/namespace.js';
+import { Namespace } from '../../clients/service-bus/namespace.js';
 import { urlOf, useServer } from '../../support/broker/server.js';
 import { DESKTOP, showView } from '../../support/console/console-pages.js';
 import { program } from '../../support/harness/foreign.js';

@@ -1,7 +1,7 @@
 import { chromium, type Browser, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { urlOf } from '../../support/broker/server.js';
-import { STORIES, useStories } from '../../support/clients/stories.js';
+import { STORIES, useStories } from '../../support/protocol-helpers/stories.js';
 import { DESKTOP } from '../../support/console/console-pages.js';
 import { program } from '../../support/harness/foreign.js';
 

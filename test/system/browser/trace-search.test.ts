@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { runCli } from '../../support/broker/cli.js';
 import { urlOf, useServer } from '../../support/broker/server.js';
 import { DESKTOP } from '../../support/console/console-pages.js';
-import { SdkClients } from '../../support/clients/sdk-clients.js';
+import { SdkClients } from '../../support/protocol-helpers/sdk-clients.js';
 import { program } from '../../support/harness/foreign.js';
 
 const found = program('chromium');

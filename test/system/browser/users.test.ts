@@ -1,6 +1,6 @@
 import { chromium } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
-import { User } from '../../interop/teams/teams.js';
+import { User } from '../../clients/teams/teams.js';
 import { startProvider } from '../../support/broker/identity-provider.js';
 import { startServer, urlOf } from '../../support/broker/server.js';
 import { DESKTOP } from '../../support/console/console-pages.js';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createConnection } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { startPolymq, type RunningBroker } from '../../../src/app/index.js';
-import { AdminApi, pathOf } from '../../support/clients/admin-api.js';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { writeFileSync } from 'node:fs';

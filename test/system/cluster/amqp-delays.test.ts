@@ -9,8 +9,8 @@ import { MEMBERSHIP } from '../../../src/connectors/amqp/topology/sharing.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { BrokerError, OUTCOME_UNKNOWN } from '../../../src/core/errors.js';
 import { LocalBroker } from '../../../src/core/local-broker.js';
-import { LinkClient } from '../../support/clients/amqp10-links.js';
-import { RawStomp } from '../../support/clients/raw-stomp.js';
+import { LinkClient } from '../../support/protocol-helpers/amqp10-links.js';
+import { RawStomp } from '../../support/protocol-helpers/raw-stomp.js';
 import {
   clientOf,
   collect,

@@ -1,7 +1,7 @@
 import type { Message } from 'amqplib';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { LinkClient } from '../../support/clients/amqp10-links.js';
-import { RawStomp } from '../../support/clients/raw-stomp.js';
+import { LinkClient } from '../../support/protocol-helpers/amqp10-links.js';
+import { RawStomp } from '../../support/protocol-helpers/raw-stomp.js';
 import {
   AmqpNodes,
   clientOf,

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { of } from '../../../src/transport/amqp10/types/value.js';
-import { scrape } from '../../interop/amqp/metrics-traffic.js';
+import { scrape } from '../../clients/amqp/metrics-traffic.js';
 import type { BrokerProcess } from '../../support/broker/process.js';
-import { LinkClient } from '../../support/clients/amqp10-links.js';
+import { LinkClient } from '../../support/protocol-helpers/amqp10-links.js';
 import {
   AmqpNodes,
   clientOf,

@@ -8,8 +8,8 @@ import { ClusterPlacement } from '../../../src/cluster/facade/cluster-placement.
 import { InProcessClient } from '../../../src/connectors/amqp/management/in-process-client.js';
 import { MEMBERSHIP } from '../../../src/connectors/amqp/topology/sharing.js';
 import { BrokerError } from '../../../src/core/errors.js';
-import { LinkClient } from '../../support/clients/amqp10-links.js';
-import { RawStomp } from '../../support/clients/raw-stomp.js';
+import { LinkClient } from '../../support/protocol-helpers/amqp10-links.js';
+import { RawStomp } from '../../support/protocol-helpers/raw-stomp.js';
 import {
   clientOf,
   manage,

@@ -1,11 +1,11 @@
-import { spawnWithExample, startBroker } from '../../conformance/support/brokers.js';
+import { spawnWithExample, startBroker } from '../../connector-rules/support/brokers.js';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { DRIVERS } from '../../conformance/drivers/index.js';
-import { connect, openQueue, takeAll } from '../../conformance/support/clients.js';
-import { LARGE, QUOTA_BYTES, quotasFor, usedBytes } from '../../conformance/support/storage-quotas.js';
+import { DRIVERS } from '../../connector-rules/drivers/index.js';
+import { connect, openQueue, takeAll } from '../../connector-rules/support/clients.js';
+import { LARGE, QUOTA_BYTES, quotasFor, usedBytes } from '../../connector-rules/support/storage-quotas.js';
 import { folderWith } from '../../support/broker/dev.js';
-import { AdminApi } from '../../support/clients/admin-api.js';
-import { openWatch } from '../../support/clients/watch.js';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
+import { openWatch } from '../../support/protocol-helpers/watch.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { askLines } from '../../support/lines-connector/client.js';
 import { linesDescriptor } from '../../support/lines-connector/descriptor.js';

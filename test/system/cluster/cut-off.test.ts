@@ -4,7 +4,7 @@ import { ServiceBusClient } from '@azure/service-bus';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Instance } from '../../../src/app/instance.js';
 import { HeldCalls } from '../../../src/cluster/held-calls.js';
-import { emulatorConnectionString } from '../../support/clients/service-bus.js';
+import { emulatorConnectionString } from '../../support/protocol-helpers/service-bus.js';
 import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.js';
 import { startNatsNode } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';

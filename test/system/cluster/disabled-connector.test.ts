@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { channelName } from '../../../src/core/channel-name.js';
-import { AdminApi } from '../../support/clients/admin-api.js';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
 import { startNatsNode } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { balanced } from '../../support/cluster/test-cluster.js';

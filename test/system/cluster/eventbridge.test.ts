@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { startBroker } from '../../conformance/support/brokers.js';
-import { arnOf, clientsAt, startReceiver } from '../../interop/eventbridge/rig.js';
+import { startBroker } from '../../connector-rules/support/brokers.js';
+import { arnOf, clientsAt, startReceiver } from '../../clients/eventbridge/rig.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 
 const PATIENT = { timeout: 90_000, interval: 100 };

@@ -4,8 +4,8 @@ import { Serving } from '../../../src/app/serving/serving.js';
 import { startPolymq } from '../../../src/app/start.js';
 import { CatalogLeader } from '../../../src/cluster/catalog/catalog-leader.js';
 import { channelName } from '../../../src/core/channel-name.js';
-import { clientsAt } from '../../interop/eventbridge/rig.js';
-import { AdminApi } from '../../support/clients/admin-api.js';
+import { clientsAt } from '../../clients/eventbridge/rig.js';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 
 const PATIENT = { timeout: 60_000, interval: 50 };

@@ -4,7 +4,7 @@ import { PartitionReplica, type Service } from '../../../src/cluster/partitions/
 import { OFFSETS_KIND } from '../../../src/connectors/kafka/groups/offsets.js';
 import { KEYED_KINDS } from '../../../src/connectors/kafka/partitioned/records.js';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import { cli, KafkaAdminApi } from '../../interop/kafka/admin-support.js';
+import { cli, KafkaAdminApi } from '../../clients/kafka/admin-support.js';
 import {
   batchOf,
   commit,
@@ -13,9 +13,9 @@ import {
   kafkaOf,
   produce,
   wireOf,
-} from '../../interop/kafka/kafka-server.js';
+} from '../../clients/kafka/kafka-server.js';
 import { metricsOf } from '../../support/broker/server.js';
-import type { KafkaWireClient } from '../../support/clients/kafka-wire.js';
+import type { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
 import { startKafkaNode } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 import { balanced, partitionsOf } from '../../support/cluster/test-cluster.js';

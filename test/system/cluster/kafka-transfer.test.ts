@@ -4,7 +4,7 @@ import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { builtRelease, RELEASE_BEFORE_KAFKA } from '../../../scripts/build-release.js';
 import type { RunningBroker } from '../../../src/app/index.js';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import { autoCreate, batchOf, fetchFrom, produce, wireOf } from '../../interop/kafka/kafka-server.js';
+import { autoCreate, batchOf, fetchFrom, produce, wireOf } from '../../clients/kafka/kafka-server.js';
 import { runCli } from '../../support/broker/cli.js';
 import { spawnBroker } from '../../support/broker/process.js';
 import { startServer } from '../../support/broker/server.js';
@@ -15,7 +15,7 @@ import { balanced } from '../../support/cluster/test-cluster.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { expectToCarryOn, fillStore, stateOf } from '../../support/kafka/stored-state.js';
 import { setGroup, ShareMember } from '../../support/kafka/share-member.js';
-import { KafkaAdminApi } from '../../interop/kafka/admin-support.js';
+import { KafkaAdminApi } from '../../clients/kafka/admin-support.js';
 
 const SUCCESS = { code: 0, error: '' };
 const release = builtRelease(RELEASE_BEFORE_KAFKA);

@@ -11,9 +11,9 @@ import {
   kafkaOf,
   produce,
   wireOf,
-} from '../../interop/kafka/kafka-server.js';
+} from '../../clients/kafka/kafka-server.js';
 import { spawnBroker } from '../../support/broker/process.js';
-import { KafkaWireClient } from '../../support/clients/kafka-wire.js';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
 import { startLoadBalancer } from '../../support/cluster/load-balancer.js';
 import { startKafkaNode, type NatsSettings } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';

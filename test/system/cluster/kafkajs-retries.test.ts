@@ -5,7 +5,7 @@ import { Kafka, logLevel, Partitioners, type Message, type Transaction } from 'k
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { deferred } from '../../../src/base/deferred.js';
 import { channelOf } from '../../../src/connectors/kafka/topics/names.js';
-import { wireOf } from '../../interop/kafka/kafka-server.js';
+import { wireOf } from '../../clients/kafka/kafka-server.js';
 import { startKafkaNode } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 import { balanced } from '../../support/cluster/test-cluster.js';

@@ -1,4 +1,4 @@
-import { startBroker } from '../../conformance/support/brokers.js';
+import { startBroker } from '../../connector-rules/support/brokers.js';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { RunningBroker } from '../../../src/app/start.js';
 import { deferred } from '../../../src/base/deferred.js';
@@ -6,7 +6,7 @@ import { channelName } from '../../../src/core/channel-name.js';
 import { Forwarder } from '../../../src/ops/routes/forward.js';
 import { RoutePeers } from '../../../src/ops/routes/route-peers.js';
 import { urlOf } from '../../support/broker/server.js';
-import { AdminApi, pathOf } from '../../support/clients/admin-api.js';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { balanced } from '../../support/cluster/test-cluster.js';
 

@@ -9,7 +9,7 @@ import { silentLog } from '../../../src/base/log.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { askLines, linesConfig } from '../../support/lines-connector/client.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { getJson, listResources, ResourceClient } from '../../support/clients/resources.js';
+import { getJson, listResources, ResourceClient } from '../../support/protocol-helpers/resources.js';
 
 // The one line that adds the connector to the list.
 vi.mock('../../../src/app/connector-list.js', async (original) => ({

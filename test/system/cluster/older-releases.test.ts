@@ -9,9 +9,9 @@ import {
   RELEASE_BEFORE_KAFKA,
 } from '../../../scripts/build-release.js';
 import { KEYED_KINDS } from '../../../src/connectors/kafka/partitioned/records.js';
-import { wireOf } from '../../interop/kafka/kafka-server.js';
+import { wireOf } from '../../clients/kafka/kafka-server.js';
 import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.js';
-import { KafkaWireClient } from '../../support/clients/kafka-wire.js';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
 import { startKafkaNode } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { balanced } from '../../support/cluster/test-cluster.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { AdminApi } from '../../support/clients/admin-api.js';
-import { KafkaWireClient } from '../../support/clients/kafka-wire.js';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
 import { startKafkaNode } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 

@@ -2,7 +2,7 @@ import { connect, type ChannelModel, type ConfirmChannel, type Options } from 'a
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { channelName, type ChannelName } from '../../../src/core/channel-name.js';
 import { startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
-import { AdminApi } from '../../support/clients/admin-api.js';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 

@@ -4,8 +4,8 @@ import { WebSocket } from 'ws';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 import { startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
-import { NativeClient } from '../../support/clients/native-client.js';
-import { Downstream, type ReceivedEvent } from '../../support/clients/native-shapes.js';
+import { NativeClient } from '../../support/protocol-helpers/native-client.js';
+import { Downstream, type ReceivedEvent } from '../../support/protocol-helpers/native-shapes.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 
 const on = { enable: true, port: 0 };

@@ -9,8 +9,8 @@ import {
   subscriptionName,
   topicName,
   type Clients,
-} from '../../interop/gcp/clients.js';
-import { PushEndpoint } from '../../interop/gcp/push-endpoint.js';
+} from '../../clients/gcp/clients.js';
+import { PushEndpoint } from '../../clients/gcp/push-endpoint.js';
 import { startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';

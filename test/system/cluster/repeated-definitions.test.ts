@@ -1,4 +1,4 @@
-import { startBroker } from '../../conformance/support/brokers.js';
+import { startBroker } from '../../connector-rules/support/brokers.js';
 import { EventBridge } from '@aws-sdk/client-eventbridge';
 import { SNS } from '@aws-sdk/client-sns';
 import { SQS } from '@aws-sdk/client-sqs';
@@ -13,11 +13,11 @@ import { Catalog } from '../../../src/cluster/catalog/catalog.js';
 import { LeaseHolders } from '../../../src/cluster/catalog/lease-holders.js';
 import { Forwarder } from '../../../src/connectors/kit/forwarding/forwarder.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
-import { arnOf, openAws } from '../../rig/clients/aws.js';
-import { kafka } from '../../rig/clients/kafka.js';
-import { eventsStore, native } from '../../rig/clients/native.js';
-import { pubSub, subscriptionOf, topicOf } from '../../rig/clients/pubsub.js';
-import { serviceBus } from '../../rig/clients/service-bus.js';
+import { arnOf, openAws } from '../../support/uniform-clients/aws.js';
+import { kafka } from '../../support/uniform-clients/kafka.js';
+import { eventsStore, native } from '../../support/uniform-clients/native.js';
+import { pubSub, subscriptionOf, topicOf } from '../../support/uniform-clients/pubsub.js';
+import { serviceBus } from '../../support/uniform-clients/service-bus.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { balanced } from '../../support/cluster/test-cluster.js';
 

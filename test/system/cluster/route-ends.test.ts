@@ -1,9 +1,9 @@
-import { startBroker } from '../../conformance/support/brokers.js';
+import { startBroker } from '../../connector-rules/support/brokers.js';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { channelName } from '../../../src/core/channel-name.js';
-import { clientsAt } from '../../interop/eventbridge/rig.js';
+import { clientsAt } from '../../clients/eventbridge/rig.js';
 import { TAPPED, internalSubscriptionsAtCreation } from '../../support/broker/late-topics.js';
-import { AdminApi, pathOf } from '../../support/clients/admin-api.js';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 
 const PATIENT = { timeout: 60_000, interval: 100 };

@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { at, schedule, SchedulerClients } from '../../interop/scheduler/rig.js';
+import { at, schedule, SchedulerClients } from '../../clients/scheduler/rig.js';
 import { spawnBroker } from '../../support/broker/process.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { startForwarded } from '../../support/cluster/test-cluster.js';

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { record, registryAt } from '../../interop/kafka/schema-registry/registry-client.js';
+import { record, registryAt } from '../../clients/kafka/schema-registry/registry-client.js';
 import { folderWith } from '../../support/broker/dev.js';
 import { spawnBroker, UNOPTIMIZED } from '../../support/broker/process.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';

@@ -9,8 +9,8 @@ import { MovableClock } from '../../../src/base/movable-clock.js';
 import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
 import { HolderChecks } from '../../../src/cluster/holder-checks.js';
 import { of } from '../../../src/transport/amqp10/types/value.js';
-import { WirePeer } from '../../interop/service-bus/wire-peer.js';
-import { emulatorConnectionString } from '../../support/clients/service-bus.js';
+import { WirePeer } from '../../clients/service-bus/wire-peer.js';
+import { emulatorConnectionString } from '../../support/protocol-helpers/service-bus.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 
 const MINUTE_MS = 60_000;

@@ -2,12 +2,12 @@ import { connect } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
 import { channelName } from '../../../src/core/channel-name.js';
-import { bodies } from '../../interop/aws/aws-server.js';
+import { bodies } from '../../clients/aws/aws-server.js';
 import { runCli } from '../../support/broker/cli.js';
 import { startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { SdkClients } from '../../support/clients/sdk-clients.js';
+import { SdkClients } from '../../support/protocol-helpers/sdk-clients.js';
 
 /** Enough channels for every partition to get one. */
 const CHANNELS = 5;

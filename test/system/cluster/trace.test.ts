@@ -3,10 +3,10 @@ import { runCli } from '../../support/broker/cli.js';
 import { startForwarded } from '../../support/cluster/test-cluster.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { SdkClients } from '../../support/clients/sdk-clients.js';
-import { queueArn } from '../../interop/aws/sns-rig.js';
+import { SdkClients } from '../../support/protocol-helpers/sdk-clients.js';
+import { queueArn } from '../../clients/aws/sns-rig.js';
 import type { Json } from '../../../src/ops/api/responses/json.js';
-import { AdminApi } from '../../support/clients/admin-api.js';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
 
 /** Enough for every partition to get one. */
 const QUEUES = ['a', 'b', 'c', 'd', 'e'];

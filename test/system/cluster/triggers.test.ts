@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { AwsClients, EVENTUALLY, startHandler } from '../../interop/aws/trigger-rig.js';
-import { ACCOUNT } from '../../interop/aws/sns-rig.js';
+import { AwsClients, EVENTUALLY, startHandler } from '../../clients/aws/trigger-rig.js';
+import { ACCOUNT } from '../../clients/aws/sns-rig.js';
 import { startForwarded } from '../../support/cluster/test-cluster.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';

@@ -8,10 +8,10 @@ import {
 } from '@aws-sdk/client-sqs';
 import { connect, type Channel, type ChannelModel } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { connectClients, subscriptionName, topicName, type Clients } from '../../interop/gcp/clients.js';
+import { connectClients, subscriptionName, topicName, type Clients } from '../../clients/gcp/clients.js';
 import { startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
-import { NativeClient } from '../../support/clients/native-client.js';
+import { NativeClient } from '../../support/protocol-helpers/native-client.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 
 const on = { enable: true, port: 0 };

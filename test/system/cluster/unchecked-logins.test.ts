@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { CatalogAccess } from '../../../src/cluster/catalog/catalog-access.js';
 import { ClusterPlacement } from '../../../src/cluster/facade/cluster-placement.js';
 import { BrokerError } from '../../../src/core/errors.js';
-import { RawAmqp } from '../../support/clients/raw-amqp.js';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
 import { startNatsNode } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 

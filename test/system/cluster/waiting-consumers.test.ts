@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, vi } from 'vitest';
 import { MEMBERSHIP } from '../../../src/connectors/amqp/topology/sharing.js';
-import { waitingConsumerCases } from '../../interop/amqp/waiting-consumer-cases.js';
+import { waitingConsumerCases } from '../../clients/amqp/waiting-consumer-cases.js';
 import { PATIENTLY, startLocalNode, type LocalNode } from '../../support/cluster/amqp-nodes.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 import { balanced } from '../../support/cluster/test-cluster.js';

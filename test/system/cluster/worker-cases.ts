@@ -5,11 +5,11 @@ import { UnsubscribeCommand } from '@aws-sdk/client-sns';
 import { CancelMessageMoveTaskCommand, StartMessageMoveTaskCommand } from '@aws-sdk/client-sqs';
 import { expect, onTestFinished } from 'vitest';
 import type { RunningBroker } from '../../../src/app/start.js';
-import { CREDENTIALS } from '../../interop/aws/aws-server.js';
-import { ACCOUNT, confirm, queueArn, type Hook } from '../../interop/aws/sns-rig.js';
-import { AwsClients } from '../../interop/aws/trigger-rig.js';
+import { CREDENTIALS } from '../../clients/aws/aws-server.js';
+import { ACCOUNT, confirm, queueArn, type Hook } from '../../clients/aws/sns-rig.js';
+import { AwsClients } from '../../clients/aws/trigger-rig.js';
 import { urlOf } from '../../support/broker/server.js';
-import { AdminApi, pathOf } from '../../support/clients/admin-api.js';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
 
 /** Returns the function that removes the definition, or undefined if its worker stays. */
 type Define = (node: RunningBroker, hook: Hook) => Promise<Remove | undefined>;

@@ -1,5 +1,5 @@
 // The contract of every kind of worker. The kinds are those that the source declares.
-import { startBroker } from '../../conformance/support/brokers.js';
+import { startBroker } from '../../connector-rules/support/brokers.js';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -7,8 +7,8 @@ import type { RunningBroker } from '../../../src/app/start.js';
 import { Supervisor } from '../../../src/connectors/kit/delivery/supervisor.js';
 import { BrokerError } from '../../../src/core/errors.js';
 import { LocalBroker } from '../../../src/core/local-broker.js';
-import { Hook } from '../../interop/aws/sns-rig.js';
-import { AdminApi } from '../../support/clients/admin-api.js';
+import { Hook } from '../../clients/aws/sns-rig.js';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { balanced } from '../../support/cluster/test-cluster.js';
 import { temporaryFolder } from '../../support/harness/folder.js';

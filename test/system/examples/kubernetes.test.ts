@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
-import type { Endpoint } from '../../rig/clients/client.js';
+import type { Endpoint } from '../../support/uniform-clients/client.js';
 import { startServer } from '../../support/broker/server.js';
 import { TestAuthority } from '../../support/harness/certificates.js';
 import { program } from '../../support/harness/foreign.js';

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { isLocalPortable, localRuntime, PLATFORMS } from '../../../scripts/release/node-runtimes.js';
 import { stageBroker } from '../../../scripts/release/stage.js';
 import type { NodeRuntime } from '../../../scripts/release/step.js';
-import { BUILD_ENVIRONMENT } from '../../support/deploy/testing-examples.js';
+import { BUILD_ENVIRONMENT } from '../../support/deploy-files/testing-examples.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 
 export const RUN_MS_MAX = 600_000;

@@ -3,9 +3,9 @@ import { afterAll, beforeAll, describe } from 'vitest';
 import { SystemClock } from '../../../src/base/clock.js';
 import { journalNames, openJetStreamJournal, openNatsStream } from '../../../src/journal/jetstream/index.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import type { BrokerHarness } from '../../contract/broker-fixture.js';
-import { JOURNAL, lasting } from '../../contract/broker-harnesses.js';
-import { brokerContract } from '../../contract/broker.contract.js';
+import type { BrokerHarness } from '../../interfaces/broker-fixture.js';
+import { JOURNAL, lasting } from '../../interfaces/broker-harnesses.js';
+import { brokerContract } from '../../interfaces/broker.contract.js';
 
 async function jetStream(nc: NatsConnection, partition: number): Promise<BrokerHarness> {
   const names = journalNames('contract', partition);

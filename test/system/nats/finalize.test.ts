@@ -10,7 +10,7 @@ import { openNatsCoordinator } from '../../../src/cluster/nats/coordinator.js';
 import { partitionCountIn } from '../../../src/cluster/catalog/records.js';
 import { runCli } from '../../support/broker/cli.js';
 import { runWithSettings } from '../../support/broker/store-command.js';
-import { RawAmqp } from '../../support/clients/raw-amqp.js';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
 import { startNatsNode, warningLog } from '../../support/cluster/nats-node.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import { featuresInUse, formatFor, NUMBERED_CALLS } from '../../../src/core/ports/store-features.js';

@@ -4,7 +4,7 @@ import { SystemClock } from '../../../src/base/clock.js';
 import { SystemIds } from '../../../src/base/ids.js';
 import { silentLog, type Log } from '../../../src/base/log.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { deployedConfig } from '../../support/deploy/deployed-settings.js';
+import { deployedConfig } from '../../support/deploy-files/deployed-settings.js';
 
 describe.skipIf(natsMissing !== undefined)('a command that starts before JetStream has a majority', () => {
   let nats: NatsServers;

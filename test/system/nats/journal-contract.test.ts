@@ -19,9 +19,9 @@ import {
   startNats,
   type NatsServers,
 } from '../../support/cluster/nats-server.js';
-import { busContract } from '../../contract/bus.contract.js';
-import { coordinatorContract } from '../../contract/coordinator.contract.js';
-import { journalContract } from '../../contract/journal.contract.js';
+import { busContract } from '../../interfaces/bus.contract.js';
+import { coordinatorContract } from '../../interfaces/coordinator.contract.js';
+import { journalContract } from '../../interfaces/journal.contract.js';
 
 // One server for the whole file. Each test uses its own cluster name on it.
 describe.skipIf(natsMissing !== undefined)('NATS', () => {

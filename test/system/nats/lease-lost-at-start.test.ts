@@ -9,7 +9,7 @@ import { SystemIds } from '../../../src/base/ids.js';
 import { silentLog } from '../../../src/base/log.js';
 import { memberKey } from '../../../src/cluster/nats/bucket.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { deployedConfig } from '../../support/deploy/deployed-settings.js';
+import { deployedConfig } from '../../support/deploy-files/deployed-settings.js';
 
 it.skipIf(natsMissing !== undefined)(
   'ends the start of a leader that loses its node lease, although a connector waits without a time limit',

@@ -1,6 +1,6 @@
 import { expect, vi } from 'vitest';
-import { amqp10Driver } from '../../conformance/drivers/amqp10.js';
-import { stompDriver } from '../../conformance/drivers/stomp.js';
+import { amqp10Driver } from '../../connector-rules/drivers/amqp10.js';
+import { stompDriver } from '../../connector-rules/drivers/stomp.js';
 import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
 import { createResource } from '../http.js';
 

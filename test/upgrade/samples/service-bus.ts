@@ -1,7 +1,7 @@
 import { Agent } from 'node:http';
 import { ServiceBusAdministrationClient, ServiceBusClient } from '@azure/service-bus';
 import { expect } from 'vitest';
-import { emulatorConnectionString } from '../../support/clients/service-bus.js';
+import { emulatorConnectionString } from '../../support/protocol-helpers/service-bus.js';
 import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
 
 const DAY_MS = 86_400_000;

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { KafkaWireClient } from '../../support/clients/kafka-wire.js';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
 import { setGroup, ShareMember } from '../../support/kafka/share-member.js';
 import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
 import { ask } from '../http.js';

@@ -1,6 +1,6 @@
 import type { ConfirmChannel } from 'amqplib';
 import { expect } from 'vitest';
-import { until } from '../../rig/patience.js';
+import { until } from '../../support/harness/patience.js';
 import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
 import { ask } from '../http.js';
 import { take, withChannel } from './amqp-channel.js';

@@ -1,7 +1,11 @@
 import { expect } from 'vitest';
 import { errorName } from '../../../src/connectors/kafka/wire/errors.js';
-import { logInWithPlain, logInWithScram, scramCredential } from '../../support/clients/kafka-logins.js';
-import { KafkaWireClient } from '../../support/clients/kafka-wire.js';
+import {
+  logInWithPlain,
+  logInWithScram,
+  scramCredential,
+} from '../../support/protocol-helpers/kafka-logins.js';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
 import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
 import { ADMIN } from '../http.js';
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ConfirmChannel, Options } from 'amqplib';
-import { amqp } from '../../../../test/rig/clients/amqp.js';
-import { frame } from '../../../../test/support/clients/raw-stomp.js';
+import { amqp } from '../../../../test/support/uniform-clients/amqp.js';
+import { frame } from '../../../../test/support/protocol-helpers/raw-stomp.js';
 import { callHttp } from '../../../client/call-http.js';
 import type { Scene } from '../../case.js';
 import { callStomp, inParallel, open, openStomp, times } from '../../clients.js';

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import rhea, { type Connection, type EventContext, type Message, type Sender } from 'rhea';
-import { Peer } from '../../../../test/rig/clients/amqp10-peer.js';
+import { Peer } from '../../../../test/support/uniform-clients/amqp10-peer.js';
 import { manageEntity } from '../../../client/service-bus.js';
 import type { Scene } from '../../case.js';
 import { inParallel, times } from '../../clients.js';

@@ -1,8 +1,8 @@
-import { arnOf } from '../../../../test/rig/clients/aws.js';
-import type { Client } from '../../../../test/rig/clients/client.js';
-import { eventBridge } from '../../../../test/rig/clients/eventbridge.js';
-import { sns } from '../../../../test/rig/clients/sns.js';
-import { sqs } from '../../../../test/rig/clients/sqs.js';
+import { arnOf } from '../../../../test/support/uniform-clients/aws.js';
+import type { Client } from '../../../../test/support/uniform-clients/client.js';
+import { eventBridge } from '../../../../test/support/uniform-clients/eventbridge.js';
+import { sns } from '../../../../test/support/uniform-clients/sns.js';
+import { sqs } from '../../../../test/support/uniform-clients/sqs.js';
 import { SqsConnection } from '../../../client/sqs.js';
 import type { Scene } from '../../case.js';
 import { inParallel, open, times } from '../../clients.js';

@@ -1,7 +1,7 @@
 import { gzipSync } from 'node:zlib';
 import { buildBatch } from '../../../../src/connectors/kafka/wire/batch/build.js';
 import { BATCH_HEADER_BYTES } from '../../../../src/connectors/kafka/wire/batch/header.js';
-import { KafkaWireClient } from '../../../../test/support/clients/kafka-wire.js';
+import { KafkaWireClient } from '../../../../test/support/protocol-helpers/kafka-wire.js';
 import { withPayload } from '../../../../test/support/kafka/batches.js';
 import type { Scene } from '../../case.js';
 import { inParallel, requireKafkaSuccess, times } from '../../clients.js';

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { generate } from 'mqtt-packet';
-import { mqtt } from '../../../../test/rig/clients/mqtt.js';
+import { mqtt } from '../../../../test/support/uniform-clients/mqtt.js';
 import { connectMqtt } from '../../../client/mqtt.js';
 import type { Scene } from '../../case.js';
 import { inParallel, open, times } from '../../clients.js';

@@ -11,7 +11,7 @@ import {
 } from './field-table.js';
 import type { FieldTable } from './field-table.js';
 import { ReplyError } from './reply.js';
-import { anyTable } from '../../../../test/support/clients/amqp-tables.js';
+import { anyTable } from '../../../../test/support/protocol-helpers/amqp-tables.js';
 
 describe('field table codec', () => {
   it('writes golden bytes, one of every type', () => {

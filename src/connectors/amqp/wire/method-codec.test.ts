@@ -8,7 +8,7 @@ import { decodeMethod, encodeMethod } from './method-codec.js';
 import type { FieldType, MethodName } from './methods.js';
 import { METHODS, methodNamed, shapeOf } from './methods.js';
 import { ReplyError } from './reply.js';
-import { anyTable } from '../../../../test/support/clients/amqp-tables.js';
+import { anyTable } from '../../../../test/support/protocol-helpers/amqp-tables.js';
 
 function problem(run: () => unknown): ReplyError {
   try {

@@ -5,7 +5,7 @@ import { decodeProperties, encodeProperties, NO_PROPERTIES } from './properties.
 import type { Properties } from './properties.js';
 import { scanProperties } from './property-scan.js';
 import { ReplyError } from './reply.js';
-import { anyTable } from '../../../../test/support/clients/amqp-tables.js';
+import { anyTable } from '../../../../test/support/protocol-helpers/amqp-tables.js';
 
 const text = fc.string({ maxLength: 30 });
 const anyProperties: fc.Arbitrary<Properties> = fc.record(

@@ -1,4 +1,4 @@
-import { NamedHistory } from '../../../rig/history/named-history.js';
+import { NamedHistory } from '../../../support/history/named-history.js';
 import type { Channel } from '../client.js';
 import { connectionOf, type Message, type Step, type StepOf } from '../steps.js';
 import { Copies, type Copy } from './copies.js';

@@ -1,4 +1,4 @@
-import { withoutCc } from '../../../interop/amqp/rabbitmq-differences.js';
+import { withoutCc } from '../../../clients/amqp/rabbitmq-differences.js';
 import type { Difference } from '../../suite.js';
 import { mapLines } from '../../views.js';
 import { stepsOf, type Step } from '../steps.js';

@@ -1,4 +1,4 @@
-import { NamedHistory } from '../../../rig/history/named-history.js';
+import { NamedHistory } from '../../../support/history/named-history.js';
 import type { Stored } from '../books.js';
 import type { Context } from '../context.js';
 import { MEMBER_TIMEOUT_MS } from '../members.js';

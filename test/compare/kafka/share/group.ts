@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { History } from '../../../rig/history/history.js';
-import type { Patience } from '../../../rig/patience.js';
+import type { History } from '../../../support/history/history.js';
+import type { Patience } from '../../../support/harness/patience.js';
 import { topicOf, type Context } from '../context.js';
 import type { Producers } from '../producers.js';
 import type { Step, StepOf } from '../steps.js';

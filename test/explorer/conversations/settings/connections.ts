@@ -1,14 +1,14 @@
 /*
  * The settings that act on a connection after some real time, which the test clock does not move. Heartbeats, buffers and the
- * expiration of ids must make no difference to an active client. `test/cross/silent-clients.test.ts` has the other clients.
+ * expiration of ids must make no difference to an active client. `test/clients/cross-protocol/silent-clients.test.ts` has the other clients.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { amqp } from '../../../rig/clients/amqp.js';
-import { amqp10 } from '../../../rig/clients/amqp10.js';
-import { kafka } from '../../../rig/clients/kafka.js';
-import { mqtt } from '../../../rig/clients/mqtt.js';
-import { native } from '../../../rig/clients/native.js';
-import { pubSub } from '../../../rig/clients/pubsub.js';
+import { amqp } from '../../../support/uniform-clients/amqp.js';
+import { amqp10 } from '../../../support/uniform-clients/amqp10.js';
+import { kafka } from '../../../support/uniform-clients/kafka.js';
+import { mqtt } from '../../../support/uniform-clients/mqtt.js';
+import { native } from '../../../support/uniform-clients/native.js';
+import { pubSub } from '../../../support/uniform-clients/pubsub.js';
 import { bodies, check, messages, words, type Talk } from '../talk.js';
 import { probe, type Probe } from './probe.js';
 

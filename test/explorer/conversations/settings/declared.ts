@@ -1,11 +1,11 @@
 /* The settings that list resources. The scripts have the fields of each kind, so here a message only has to find them. */
 import { fileURLToPath } from 'node:url';
-import { amqp } from '../../../rig/clients/amqp.js';
-import { kafka } from '../../../rig/clients/kafka.js';
-import { mqtt } from '../../../rig/clients/mqtt.js';
-import { native } from '../../../rig/clients/native.js';
-import { pubSub as gcp } from '../../../rig/clients/pubsub.js';
-import { sqs } from '../../../rig/clients/sqs.js';
+import { amqp } from '../../../support/uniform-clients/amqp.js';
+import { kafka } from '../../../support/uniform-clients/kafka.js';
+import { mqtt } from '../../../support/uniform-clients/mqtt.js';
+import { native } from '../../../support/uniform-clients/native.js';
+import { pubSub as gcp } from '../../../support/uniform-clients/pubsub.js';
+import { sqs } from '../../../support/uniform-clients/sqs.js';
 import { kafkaWire, ShareConsumer } from '../../clients/kafka-share.js';
 import { messages, refuses, type Talk } from '../talk.js';
 import { probe, type Probe } from './probe.js';

@@ -1,12 +1,12 @@
 /* The settings that give resources their defaults, and messages their form and their place. */
-import { amqp, type AmqpDelivery } from '../../../rig/clients/amqp.js';
-import { kafka } from '../../../rig/clients/kafka.js';
-import { mqtt } from '../../../rig/clients/mqtt.js';
-import { eventsStore, native } from '../../../rig/clients/native.js';
-import { pubSub as gcp, subscriptionOf, topicOf } from '../../../rig/clients/pubsub.js';
-import { sqs } from '../../../rig/clients/sqs.js';
-import { openStomp } from '../../../rig/clients/stomp-session.js';
-import { stomp } from '../../../rig/clients/stomp.js';
+import { amqp, type AmqpDelivery } from '../../../support/uniform-clients/amqp.js';
+import { kafka } from '../../../support/uniform-clients/kafka.js';
+import { mqtt } from '../../../support/uniform-clients/mqtt.js';
+import { eventsStore, native } from '../../../support/uniform-clients/native.js';
+import { pubSub as gcp, subscriptionOf, topicOf } from '../../../support/uniform-clients/pubsub.js';
+import { sqs } from '../../../support/uniform-clients/sqs.js';
+import { openStomp } from '../../../support/uniform-clients/stomp-session.js';
+import { stomp } from '../../../support/uniform-clients/stomp.js';
 import { kafkaWire } from '../../clients/kafka-share.js';
 import { MINUTE_MS } from '../../script.js';
 import { silentMembers } from '../share-groups.js';

@@ -1,14 +1,14 @@
 /* The limits on the size of a message, on the messages that a consumer holds, and on those that the broker keeps. */
 import { generate } from 'mqtt-packet';
-import { amqp } from '../../../rig/clients/amqp.js';
-import type { Client, Protocol } from '../../../rig/clients/client.js';
-import { kafka } from '../../../rig/clients/kafka.js';
-import { encodePublish } from '../../../rig/clients/mqtt-connection.js';
-import { mqtt, persistent } from '../../../rig/clients/mqtt.js';
-import { eventsStore, native } from '../../../rig/clients/native.js';
-import { pubSub, subscriptionOf } from '../../../rig/clients/pubsub.js';
-import { serviceBus } from '../../../rig/clients/service-bus.js';
-import { sqs } from '../../../rig/clients/sqs.js';
+import { amqp } from '../../../support/uniform-clients/amqp.js';
+import type { Client, Protocol } from '../../../support/uniform-clients/client.js';
+import { kafka } from '../../../support/uniform-clients/kafka.js';
+import { encodePublish } from '../../../support/uniform-clients/mqtt-connection.js';
+import { mqtt, persistent } from '../../../support/uniform-clients/mqtt.js';
+import { eventsStore, native } from '../../../support/uniform-clients/native.js';
+import { pubSub, subscriptionOf } from '../../../support/uniform-clients/pubsub.js';
+import { serviceBus } from '../../../support/uniform-clients/service-bus.js';
+import { sqs } from '../../../support/uniform-clients/sqs.js';
 import { takeFromLog } from '../../clients/translate.js';
 import { countQueues } from '../../invariants.js';
 import { MINUTE_MS } from '../../script.js';

@@ -1,10 +1,10 @@
 /* How long a command waits for its reply, and how many commands may wait. */
 import type { EventContext } from 'rhea';
-import { encode } from '../../../rig/clients/amqp10-peer.js';
-import { amqp10 } from '../../../rig/clients/amqp10.js';
-import { mqtt } from '../../../rig/clients/mqtt.js';
-import { native } from '../../../rig/clients/native.js';
-import type { ReceivedRequest } from '../../../support/clients/native-shapes.js';
+import { encode } from '../../../support/uniform-clients/amqp10-peer.js';
+import { amqp10 } from '../../../support/uniform-clients/amqp10.js';
+import { mqtt } from '../../../support/uniform-clients/mqtt.js';
+import { native } from '../../../support/uniform-clients/native.js';
+import type { ReceivedRequest } from '../../../support/protocol-helpers/native-shapes.js';
 import { check, refuses, type Talk } from '../talk.js';
 import { probe, type Probe } from './probe.js';
 

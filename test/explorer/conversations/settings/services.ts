@@ -1,10 +1,10 @@
 /* The settings that name another service, for which the explorer's own HTTP server stands in, or a cloud's region or project. */
 import { SNS } from '@aws-sdk/client-sns';
-import { arnOf, openAws } from '../../../rig/clients/aws.js';
-import { eventBridge } from '../../../rig/clients/eventbridge.js';
-import { kafka } from '../../../rig/clients/kafka.js';
-import { pubSub } from '../../../rig/clients/pubsub.js';
-import { sqs } from '../../../rig/clients/sqs.js';
+import { arnOf, openAws } from '../../../support/uniform-clients/aws.js';
+import { eventBridge } from '../../../support/uniform-clients/eventbridge.js';
+import { kafka } from '../../../support/uniform-clients/kafka.js';
+import { pubSub } from '../../../support/uniform-clients/pubsub.js';
+import { sqs } from '../../../support/uniform-clients/sqs.js';
 import { check, contains, messages, type Talk } from '../talk.js';
 import { probe, type Probe } from './probe.js';
 

@@ -1,6 +1,6 @@
 import { CLUSTER_LIMITS } from '../../../../src/connectors/amqp/cluster/limits.js';
 import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.js';
-import { NamedHistory } from '../../../rig/history/named-history.js';
+import { NamedHistory } from '../../../support/history/named-history.js';
 import type { Channel, Delivery, Outcome } from './client.js';
 import { LINE_MS } from '../connectors/line.js';
 import type { Rule } from './rules.js';

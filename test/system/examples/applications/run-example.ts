@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { MAIN, ROOT } from '../../../../scripts/release/stage.js';
-import { BUILD_ENVIRONMENT } from '../../../support/deploy/testing-examples.js';
+import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.js';
 import { temporaryFolder } from '../../../support/harness/folder.js';
 import type { Bug, Example } from './examples.js';
 

@@ -3,7 +3,7 @@ import { copyFileSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeF
 import { delimiter, join } from 'node:path';
 import { ROOT } from '../../../../scripts/release/stage.js';
 import { runTool } from '../../../../scripts/release/step.js';
-import { BUILD_ENVIRONMENT } from '../../../support/deploy/testing-examples.js';
+import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.js';
 import { goWithModulesOf, javaWith, pythonWithSdk } from '../../../support/harness/foreign.js';
 import { EXAMPLE_JARS, GO_PROGRAMS, PYTHON_SDKS } from '../../../support/harness/sdks.js';
 

@@ -1,4 +1,4 @@
-import { audit } from '../../../../rig/history/named-history.js';
+import { audit } from '../../../../support/history/named-history.js';
 import { table, type Connection } from '../client.js';
 import type { AmqpWorld } from '../world.js';
 import type { Workload } from './index.js';

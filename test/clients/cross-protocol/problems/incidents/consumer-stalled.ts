@@ -1,0 +1,53 @@
+import { amqp } from '../../../../support/uniform-clients/amqp.js';
+import { amqp10 } from '../../../../support/uniform-clients/amqp10.js';
+import type { Protocol } from '../../../../support/uniform-clients/client.js';
+import { mqtt } from '../../../../support/uniform-clients/mqtt.js';
+import { native } from '../../../../support/uniform-clients/native.js';
+import { pubSub } from '../../../../support/uniform-clients/pubsub.js';
+import { serviceBus } from '../../../../support/uniform-clients/service-bus.js';
+import { sqs } from '../../../../support/uniform-clients/sqs.js';
+import { stomp } from '../../../../support/uniform-clients/stomp.js';
+import { bodies, take } from '../scene.js';
+import { saying, LONG_LEASE, open, finish, failingOn, type Cause, type Row } from './incident.js';
+
+function hanging(protocol: Protocol): Cause {
+  return async (scene) => {
+    const { sender, receiver, channel } = await open(scene, protocol, {});
+    await sender.send(scene.name, bodies(5));
+    const consumer = await receiver.consume(scene.name, { prefetch: 2 });
+    const held = await take(consumer, 2);
+    return {
+      channel,
+      expected: {
+        waiting: 3,
+        action: 'close-connection',
+        message: saying(/has held 2 messages and settled none/),
+      },
+      repair: () => consumer.ack(held).then(() => finish(consumer, 3)),
+    };
+  };
+}
+
+function failingOnAll(protocol: Protocol): Cause {
+  return async (scene) => {
+    const { sender, receiver, channel } = await open(scene, protocol, LONG_LEASE);
+    await sender.send(scene.name, bodies(2));
+    const { meanwhile, succeed } = await failingOn(await receiver.consume(scene.name, { prefetch: 0 }), 2, 2);
+    return {
+      channel,
+      expected: { message: saying(/none was acknowledged, with 2 in flight/) },
+      meanwhile,
+      repair: succeed,
+    };
+  };
+}
+
+export const CONSUMER_STALLED: Row = {
+  native: { 'a stream hangs': hanging(native) },
+  aws: { 'a poller fails on all': failingOnAll(sqs) },
+  gcp: { 'a puller fails on all': failingOnAll(pubSub) },
+  amqp: { '0-9-1 hangs': hanging(amqp), '1.0 hangs': hanging(amqp10), 'STOMP hangs': hanging(stomp) },
+  kafka: 'A member that finishes nothing blocks its partitions, and is reported for them.',
+  'service-bus': { 'a receiver fails on all': failingOnAll(serviceBus) },
+  mqtt: { 'a session hangs': hanging(mqtt) },
+};

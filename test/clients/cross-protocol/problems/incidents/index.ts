@@ -1,0 +1,35 @@
+/* How a real client of each connector causes each problem, or why it cannot. */
+import type { ConfigOverrides } from '../../../../../src/app/index.js';
+import type { WatchedCode } from '../../../../../src/ops/problems/findings.js';
+import { WITH_LOGINS } from '../scene.js';
+import { CLIENT_RECONNECTING } from './client-reconnecting.js';
+import { CONSUMER_STALLED } from './consumer-stalled.js';
+import { DELIVERY_FAILING, WITH_TARGETS } from './delivery-failing.js';
+import { FALLING_BEHIND } from './falling-behind.js';
+import { GROUP_BLOCKED } from './group-blocked.js';
+import { GROUP_REBALANCING } from './group-rebalancing.js';
+import type { Row } from './incident.js';
+import { MESSAGES_DROPPED } from './messages-dropped.js';
+import { PARTITION_BLOCKED } from './partition-blocked.js';
+import { REDELIVERY_LOOP } from './redelivery-loop.js';
+import { SENDERS_REFUSED, ONLY_ADMIN_SENDS } from './senders-refused.js';
+
+/** The settings that the incidents of a problem need. */
+export const SETTINGS: Partial<Record<WatchedCode, ConfigOverrides>> = {
+  'senders-refused': ONLY_ADMIN_SENDS,
+  'delivery-failing': WITH_TARGETS,
+  'client-reconnecting': WITH_LOGINS,
+};
+
+export const INCIDENTS: Record<WatchedCode, Row> = {
+  'consumer-stalled': CONSUMER_STALLED,
+  'group-blocked': GROUP_BLOCKED,
+  'partition-blocked': PARTITION_BLOCKED,
+  'redelivery-loop': REDELIVERY_LOOP,
+  'falling-behind': FALLING_BEHIND,
+  'messages-dropped': MESSAGES_DROPPED,
+  'senders-refused': SENDERS_REFUSED,
+  'delivery-failing': DELIVERY_FAILING,
+  'group-rebalancing': GROUP_REBALANCING,
+  'client-reconnecting': CLIENT_RECONNECTING,
+};

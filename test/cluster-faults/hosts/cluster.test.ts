@@ -1,0 +1,54 @@
+import { describe, expect, it } from 'vitest';
+import { scaled, scaledTimeout, seedOr } from '../../support/harness/switches.js';
+import type { Fault } from '../../support/deployments/faults.js';
+import { hostsMissing } from '../../support/deployments/hosts.js';
+import { runClusterFaults } from './schedule.js';
+
+const missing = hostsMissing();
+/** Faults of processes, links, hosts and disks. */
+const SAMPLE: readonly Fault[] = [
+  'slow-network+kill-owner',
+  'silence-owner-host',
+  'freeze-owner',
+  'power-cut-all',
+];
+/** A larger scale adds the others. `npm run fault -- cluster` runs all faults and pairs. */
+const FAULTS: readonly Fault[] = [
+  ...SAMPLE,
+  'stop-owner+part-owner-from-nats-leader',
+  'mute-owner',
+  'cut-owner',
+  'kill-nats-leader',
+  'starve-all',
+  'kill-standby',
+  'cut-nats-follower',
+  'deafen-owner',
+];
+const ROUNDS = Math.max(SAMPLE.length, scaled(FAULTS.length));
+/** Sixteen partitions take longer to rebalance after each fault. */
+const PARTITIONS = ROUNDS > SAMPLE.length ? 16 : 4;
+const SEED = seedOr(1);
+/** Leaves two cores some idle time, so that the faults are the only cause of elections. */
+const BETWEEN_SENDS_MS = 1_500;
+
+describe.skipIf(missing !== undefined)(
+  `three hosts from cluster init${missing ? `: ${missing}` : ''}`,
+  () => {
+    it(
+      `keep their guarantees when they crash or lose their network or power (seed ${SEED})`,
+      { timeout: scaledTimeout(1_200_000) },
+      async () => {
+        const lines: string[] = [];
+        await runClusterFaults({
+          rounds: ROUNDS,
+          seed: SEED,
+          partitions: PARTITIONS,
+          faults: FAULTS,
+          betweenSendsMs: BETWEEN_SENDS_MS,
+          log: (line) => lines.push(line),
+        }).finally(() => console.log(lines.join('\n')));
+        expect(lines.filter((line) => line.startsWith('round '))).toHaveLength(ROUNDS);
+      },
+    );
+  },
+);
