@@ -74,6 +74,7 @@ export function writeCheckpoint(
   w.varint(arriving.length);
   for (const slot of arriving) w.varint(slot);
   writeExtras(w, core);
+  logRows.dropOutdated();
   logRows.write(w, LOG_LIST, [...logs.byId.values()]);
   writeNames(w, queues, draft);
   // The table never shrinks in memory, but a drained backlog must not leave large checkpoints behind.

@@ -85,6 +85,7 @@ describe.each([
 
   function bytesOf(rows: LogRows, tables: IndexTables, all: readonly EventLog[]): string {
     const w = new ByteWriter(0);
+    rows.dropOutdated();
     rows.write(w, LOG_LIST, all);
     rows.write(w, BATCH_LOG_LIST, all.filter(isBatchLog));
     return Buffer.concat(tables.partsOf(w)).toString('hex');

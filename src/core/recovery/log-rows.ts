@@ -116,7 +116,7 @@ export class LogRows {
       for (const [at, log] of [...this.#logs.byId.values()].entries()) {
         if (at % STEP_LOGS === 0 && slice.isSpent()) await slice.next();
         // The position of an event that is not durable may still change, without a new revision.
-        if (log.committed !== log.index.end - 1 || this.#current(log) !== undefined) continue;
+        if (log.committed !== log.index.end - 1 || this.#hasCurrentRows(log)) continue;
         this.#prepared.set(log, this.#encode(log));
         encoded++;
       }
@@ -124,12 +124,19 @@ export class LogRows {
     }
   }
 
+  /** Forgets the rows of the logs that have changed. Call it in the checkpoint's own tick, before `write`. */
+  dropOutdated(): void {
+    this.#prepared.forEach((prepared, log) => {
+      if (!isCurrent(prepared, log)) this.#prepared.delete(log);
+    });
+  }
+
   /** Writes the number of these logs, and their rows. */
   write(w: ByteWriter, list: LogList, logs: readonly EventLog[]): void {
     w.varint(logs.length);
     const runs = new Runs((bytes) => this.#tables.insert(w, bytes));
     for (const log of logs) {
-      const prepared = this.#current(log);
+      const prepared = this.#prepared.get(log);
       const row = list === LOG_LIST ? prepared?.logRow : prepared?.batchRow;
       if (row === undefined) {
         runs.flush();
@@ -147,9 +154,9 @@ export class LogRows {
     runs.flush();
   }
 
-  #current(log: EventLog): Prepared | undefined {
+  #hasCurrentRows(log: EventLog): boolean {
     const prepared = this.#prepared.get(log);
-    return prepared !== undefined && isCurrent(prepared, log) ? prepared : undefined;
+    return prepared !== undefined && isCurrent(prepared, log);
   }
 
   #encode(log: EventLog): Prepared {

@@ -16,7 +16,11 @@ import {
 } from '../topics/topics.js';
 import { reportRefusedMetadata } from '../tracing/refusals.js';
 import { ErrorCode, KafkaError } from '../wire/errors.js';
-import type { MetadataRequestTopic, MetadataResponseTopic } from '../wire/gen/messages.js';
+import type {
+  MetadataRequestTopic,
+  MetadataResponsePartition,
+  MetadataResponseTopic,
+} from '../wire/gen/messages.js';
 import { meetsNeeds } from '../../kit/access/declarations.js';
 import { KAFKA_POINTS } from '../strict-points.js';
 
@@ -37,7 +41,12 @@ export const metadata: Handler<'Metadata'> = {
     const creations =
       allowAutoTopicCreation && shared.config.autoCreateTopicsEnable ? { left: CREATIONS_MAX } : undefined;
     const withOperations = (topic: Topic): MetadataResponseTopic => ({
-      ...describeTopic(topic, view),
+      name: topic.name,
+      topicId: topic.id,
+      // The encoder reads this in the topic's own step, so the partitions of all topics are never in memory together.
+      get partitions() {
+        return describePartitions(topic, view);
+      },
       topicAuthorizedOperations: request.includeTopicAuthorizedOperations
         ? topicOperationsOf(call, topic.name)
         : undefined,
@@ -124,19 +133,13 @@ function mayCreate({ connection, rights: { each } }: Call, name: string): boolea
   return each.newTopic !== undefined && meetsNeeds(client, each.newTopic, name);
 }
 
-export function describeTopic({ name, id, partitions }: Topic, view: ClusterView): MetadataResponseTopic {
-  return {
-    name,
-    topicId: id,
-    partitions: Array.from({ length: partitions }, (_, partitionIndex) => {
-      const leaderId = view.leaderOf(channelOf(name, partitionIndex));
-      return {
-        partitionIndex,
-        leaderId,
-        leaderEpoch: LEADER_EPOCH,
-        replicaNodes: [leaderId],
-        isrNodes: [leaderId],
-      };
-    }),
-  };
+export function describePartitions(
+  { name, partitions }: Topic,
+  view: ClusterView,
+): MetadataResponsePartition[] {
+  return Array.from({ length: partitions }, (_, partitionIndex) => {
+    const leaderId = view.leaderOf(channelOf(name, partitionIndex));
+    const nodes = [leaderId];
+    return { partitionIndex, leaderId, leaderEpoch: LEADER_EPOCH, replicaNodes: nodes, isrNodes: nodes };
+  });
 }

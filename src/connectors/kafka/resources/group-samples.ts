@@ -1,5 +1,5 @@
 // Samples the groups that this node coordinates, for the search for problems.
-import { Slice } from '../../../base/slices.js';
+import { mapInSteps, runInSlices, Slice, type Steps } from '../../../base/slices.js';
 import type { Broker } from '../../../core/broker-api.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { RegistryView } from '../../../core/registry/types.js';
@@ -13,6 +13,8 @@ import { storedGroup, storedGroupIds } from '../groups/stored-groups.js';
 import type { Shared } from '../shared.js';
 import { channelOf } from '../topics/names.js';
 import { KafkaError } from '../wire/errors.js';
+
+type Member = AssignedPartition['member'];
 
 /** A group is left out while its coordinator or one of its partitions is moving. */
 export async function sampleGroups({ groups, partitioned }: Shared, broker: Broker): Promise<ReaderSample[]> {
@@ -45,63 +47,69 @@ async function sampleOf(
   const partitions =
     group.type === 'share'
       ? await sharedPartitions(broker, group)
-      : ownedPartitions(registry, group, offsets);
+      : await runInSlices(ownedPartitions(registry, group, offsets));
   return { ...sample, partitions };
 }
 
-function ownedPartitions(
+function* ownedPartitions(
   registry: RegistryView,
   group: GroupDescription,
   offsets: readonly CommittedOffset[],
-): AssignedPartition[] {
-  const assigned = membersByLog(group);
+): Steps<AssignedPartition[]> {
+  const assigned = yield* membersByLog(group);
   const stored = storedGroup(registry, group.groupId).members as readonly (ClassicMember | ConsumerMember)[];
   // Java's clients send max.poll.interval.ms as their rebalance timeout.
   const timeouts = stored.map((one) => ('profile' in one ? one.profile : one).rebalanceTimeoutMs);
   const workMsMax = timeouts.reduce((longest, ms) => Math.max(longest, ms), 0);
-  return offsets.flatMap(({ topic, partition, offset }) => {
+  const partitions = yield* mapInSteps(offsets, ({ topic, partition, offset }) => {
     const log = channelOf(topic, partition);
     const member = assigned.get(log);
-    return member === undefined
-      ? []
-      : { topic, partition, log, offset, finished: 0, member: namesOf(member), workMsMax };
+    return member && { topic, partition, log, offset, finished: 0, member, workMsMax };
   });
+  return partitions.filter((one) => one !== undefined);
 }
 
 async function sharedPartitions(
   { batches, registry }: Broker,
   group: GroupDescription,
 ): Promise<AssignedPartition[]> {
-  const assigned = membersByLog(group);
+  const assigned = await runInSlices(membersByLog(group));
+  const members = new Map<string | undefined, Member>(
+    group.members.map((one) => [one.memberId, namesOf(one)]),
+  );
   const windows = await describeWindows(batches, group.groupId, sharedTopicsOf(registry, group), true);
-  return windows.flatMap(({ topic, partition, start, finished, canLease, runs }) => {
+  const sampling = mapInSteps(windows, ({ topic, partition, start, finished, canLease, runs }) => {
     const log = channelOf(topic, partition);
     const held = runs.find(({ lease }) => lease !== undefined);
-    const member =
-      group.members.find(({ memberId }) => memberId === held?.lease?.holder) ?? assigned.get(log);
-    if (member === undefined) return [];
+    const member = members.get(held?.lease?.holder) ?? assigned.get(log);
+    if (member === undefined) return undefined;
     return {
       topic,
       partition,
       log,
       offset: start,
       finished,
-      member: namesOf(member),
+      member,
       workMsMax: 0,
       lease: held?.lease && { deliveries: held.deliveries, endsAt: held.lease.endsAt },
       stopsAt: canLease ? undefined : runs.at(-1)?.end,
     };
   });
+  return (await runInSlices(sampling)).filter((one) => one !== undefined);
 }
 
-function membersByLog({ members }: GroupDescription): ReadonlyMap<string, MemberDescription> {
-  const byLog = new Map<string, MemberDescription>();
-  for (const member of members)
-    for (const { topic, partitions } of member.assignment)
-      for (const partition of partitions) byLog.set(channelOf(topic, partition), member);
+function* membersByLog({ members }: GroupDescription): Steps<ReadonlyMap<string, Member>> {
+  const byLog = new Map<string, Member>();
+  for (const member of members) {
+    const names = namesOf(member);
+    for (const { topic, partitions } of member.assignment) {
+      for (const partition of partitions) byLog.set(channelOf(topic, partition), names);
+      yield;
+    }
+  }
   return byLog;
 }
 
-function namesOf({ memberId, clientId, host }: MemberDescription): AssignedPartition['member'] {
+function namesOf({ memberId, clientId, host }: MemberDescription): Member {
   return { id: memberId, clientId, host: host.replace(/^\//, '') };
 }

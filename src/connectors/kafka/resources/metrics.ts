@@ -30,10 +30,13 @@ type Samples = Record<'records' | 'bytes' | 'partitionLag' | 'groupLag' | 'membe
 
 /** The controller's leader reports the topics, and each coordinator its groups, so that a sum over the nodes is right. */
 async function readSamples({ ownBroker: broker, placement, clock, coordinated }: Sources): Promise<Samples> {
-  const topics = (!placement.isHere(ON_CONTROLLER) ? [] : allTopics(broker.registry)).map(
-    ({ name, partitions }) => ({
-      topic: name,
-      logs: Array.from({ length: partitions }, (_, partition) => channelOf(name, partition)),
+  const slice = new Slice();
+  const read = new Set<ChannelName>();
+  const topics = await slice.run(
+    mapInSteps(placement.isHere(ON_CONTROLLER) ? allTopics(broker.registry) : [], ({ name, partitions }) => {
+      const logs = Array.from({ length: partitions }, (_, partition) => channelOf(name, partition));
+      for (const log of logs) read.add(log);
+      return { topic: name, logs };
     }),
   );
   const groups = (coordinated ?? [broker.registry]).flatMap((registry) =>
@@ -47,16 +50,15 @@ async function readSamples({ ownBroker: broker, placement, clock, coordinated }:
   await within(realTime(clock), SHARE_WAIT_MS, asking);
   const offsetsOf = (registry: RegistryView, group: string): GroupStats['offsets'] =>
     shared.get(group)?.offsets ?? offsetsOfGroup(registry, group);
-  const read = new Set<ChannelName>(topics.flatMap(({ logs }) => logs));
   await inSlices(topics.length > 0 ? [] : groups, ({ group, registry }) => {
     for (const { topic, partition } of offsetsOf(registry, group)) read.add(channelOf(topic, partition));
   });
+  if (slice.isSpent()) await slice.next();
   // While a partition has no leader, its last known stats are better than a failed scrape.
   await Promise.resolve(broker.refresh([...read])).catch((error: unknown) => {
     if (!(error instanceof BrokerError)) throw error;
   });
   const samples: Samples = { records: [], bytes: [], partitionLag: [], groupLag: [], members: [] };
-  const slice = new Slice();
   for (const { topic, logs } of topics) {
     if (slice.isSpent()) await slice.next();
     const stats = logs.map((log) => broker.logStats(log));

@@ -3,6 +3,7 @@ import {
   APIS,
   decodeRequest,
   encodeResponse,
+  encodeResponseInSteps,
   readRequestHeader,
   SIZE_PREFIX_BYTES,
   type Api,
@@ -170,6 +171,9 @@ async function run(
     });
   }
   if (response === undefined) return undefined;
+  // A small Metadata request can ask for every partition. Other responses must not wait: ShareFetch's records already count as sent.
+  if (api.name === 'Metadata')
+    return connection.slice.run(encodeResponseInSteps(api, version, correlationId, response));
   const frame =
     api.name === 'Produce'
       ? writeProduce(version, correlationId, response as Responses['Produce'])

@@ -1,10 +1,12 @@
 import { describe, expect, it } from 'vitest';
+import { runAtOnce } from '../../../base/slices.js';
 import {
   APIS,
   decodeRequest,
   decodeResponse,
   encodeRequest,
   encodeResponse,
+  encodeResponseInSteps,
   readRequestHeader,
 } from './codec.js';
 import {
@@ -139,6 +141,33 @@ describe('a Kafka response', () => {
       frameOf(encodeResponse(APIS.Metadata, 12, 1, { topics })),
     );
     expect(body.topics.map(({ name }) => ({ name }))).toEqual(topics);
+  });
+
+  it.each([0, 9, 12])(
+    'has the same bytes when version %i is encoded in steps, and a step reads one topic',
+    (version) => {
+      let reads = 0;
+      const topics = ['a', 'b', 'c'].map((name) => ({
+        name,
+        get partitions() {
+          reads++;
+          return [{ partitionIndex: 1, replicaNodes: [2] }];
+        },
+      }));
+      const steps = encodeResponseInSteps(APIS.Metadata, version, 7, { topics, clusterId: 'c' });
+      steps.next();
+      expect(reads).toBe(1);
+      expect(frameOf(runAtOnce(steps))).toEqual(
+        frameOf(encodeResponse(APIS.Metadata, version, 7, { topics, clusterId: 'c' })),
+      );
+    },
+  );
+
+  it('has its tagged fields when it is encoded in steps', () => {
+    const body = { apiKeys: [{ apiKey: 1 }], finalizedFeaturesEpoch: 1, supportedFeatures: [{ name: 'f' }] };
+    expect(frameOf(runAtOnce(encodeResponseInSteps(APIS.ApiVersions, 3, 7, body)))).toEqual(
+      frameOf(encodeResponse(APIS.ApiVersions, 3, 7, body)),
+    );
   });
 
   it('is refused when a value does not fit its field', () => {

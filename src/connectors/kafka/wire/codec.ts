@@ -1,3 +1,4 @@
+import type { Steps } from '../../../base/slices.js';
 import { asBuffer } from './bytes.js';
 import { MalformedRequest } from './errors.js';
 import { APIS } from './gen/apis.js';
@@ -59,6 +60,13 @@ function startFrame(api: Api, version: number): MessageWriter {
   return writer;
 }
 
+function startResponse(api: Api, version: number, correlationId: number): MessageWriter {
+  const writer = startFrame(api, version);
+  writer.int32(correlationId);
+  if (hasFlexibleResponseHeader(api, version)) writer.varint(0);
+  return writer;
+}
+
 function finishFrame(writer: MessageWriter): Uint8Array[] {
   const chunks = writer.finish();
   asBuffer(chunks[0] as Uint8Array).writeInt32BE(byteLengthOf(chunks) - SIZE_PREFIX_BYTES);
@@ -112,10 +120,20 @@ export function encodeResponse<Name extends ApiName>(
   correlationId: number,
   body: Responses[Name],
 ): Uint8Array[] {
-  const writer = startFrame(api, version);
-  writer.int32(correlationId);
-  if (hasFlexibleResponseHeader(api, version)) writer.varint(0);
+  const writer = startResponse(api, version, correlationId);
   writer.struct(api.response, body);
+  return finishFrame(writer);
+}
+
+/** Like `encodeResponse`, with a step for each element of the body's own arrays, such as its topics. */
+export function* encodeResponseInSteps<Name extends ApiName>(
+  api: Api<Name>,
+  version: number,
+  correlationId: number,
+  body: Responses[Name],
+): Steps<Uint8Array[]> {
+  const writer = startResponse(api, version, correlationId);
+  yield* writer.structInSteps(api.response, body);
   return finishFrame(writer);
 }
 

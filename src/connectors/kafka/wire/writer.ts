@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { Steps } from '../../../base/slices.js';
 import { writeInt64 } from './bytes.js';
 import {
   defaultValue,
@@ -65,9 +66,34 @@ export class MessageWriter {
       if (!isInVersion(field, this.#version)) continue;
       const value = (struct as Struct)[field.name];
       if (field.tag === undefined) this.#field(field, value === undefined ? defaultValue(field) : value);
-      else if (value !== undefined && !isDeepStrictEqual(value, defaultValue(field)))
-        (tagged ??= []).push(field);
+      else if (isSet(field, value)) (tagged ??= []).push(field);
     }
+    this.#taggedFields(tagged, struct);
+  }
+
+  /** Like `struct`, with a step for each element of the struct's own arrays. */
+  *structInSteps(fields: readonly Field[], struct: object): Steps {
+    const tagged: Field[] = [];
+    for (const field of uniformFields(fields)) {
+      if (!isInVersion(field, this.#version)) continue;
+      const value = (struct as Struct)[field.name];
+      if (field.tag !== undefined) {
+        if (isSet(field, value)) tagged.push(field);
+      } else if (field.isArray && Array.isArray(value)) yield* this.#arrayInSteps(field, value);
+      else this.#field(field, value === undefined ? defaultValue(field) : value);
+    }
+    this.#taggedFields(tagged, struct);
+  }
+
+  *#arrayInSteps(field: Field, elements: readonly unknown[]): Steps {
+    this.#length(elements.length, 4);
+    for (const [index, element] of elements.entries()) {
+      if (index > 0) yield;
+      this.#value(field, element);
+    }
+  }
+
+  #taggedFields(tagged: Field[] | undefined, struct: object): void {
     if (!this.#isFlexible) return;
     this.varint(tagged?.length ?? 0);
     if (tagged === undefined) return;
@@ -190,6 +216,11 @@ export class MessageWriter {
     if (this.#at > this.#start) this.#chunks.push(this.#block.subarray(this.#start, this.#at));
     this.#start = this.#at;
   }
+}
+
+/** A tagged field is written only if it differs from its default. */
+function isSet(field: Field, value: unknown): boolean {
+  return value !== undefined && !isDeepStrictEqual(value, defaultValue(field));
 }
 
 export function byteLengthOf(chunks: readonly Uint8Array[]): number {

@@ -6,6 +6,7 @@ import { notLeader } from '../../ports/leadership.js';
 import type { EntryWriter } from '../../records/entry-writer.js';
 import { RecordType } from '../../records/records.js';
 import type {
+  GiveUpCause,
   WindowEvent,
   WindowLease,
   WindowLeaseRequest,
@@ -177,15 +178,23 @@ export class ServedWindow implements DeadLetterSource {
   endLeases(endings: readonly Ending[]): void {
     const { clock, events } = this.#parts.core;
     const { rules } = this;
-    const happened = endings.flatMap((ending): WindowEvent | [] => {
-      const kind = eventKindOf(ending, rules);
-      const { first, end, deliveries, lease } = ending.run;
-      const cause = rules.hasDeadLetters ? undefined : giveUpCauseOf(ending, rules);
-      if (cause !== undefined) events.countDropsIn(events.placeOf(this.log, 'log'), cause, end - first);
-      return kind === undefined ? [] : { first, end, deliveries, kind, holder: lease?.holder, cause };
-    });
-    this.report(() => happened);
-    this.change(endings.map((ending) => runAfter(ending, rules, afterJump(clock))));
+    const dropCauseOf = (ending: Ending): GiveUpCause | undefined =>
+      rules.hasDeadLetters ? undefined : giveUpCauseOf(ending, rules);
+    for (const ending of endings) {
+      const cause = dropCauseOf(ending);
+      if (cause !== undefined)
+        events.countDropsIn(events.placeOf(this.log, 'log'), cause, ending.run.end - ending.run.first);
+    }
+    this.report(() =>
+      endings.flatMap((ending): WindowEvent | [] => {
+        const kind = eventKindOf(ending, rules);
+        if (kind === undefined) return [];
+        const { first, end, deliveries, lease } = ending.run;
+        return { first, end, deliveries, kind, holder: lease?.holder, cause: dropCauseOf(ending) };
+      }),
+    );
+    const now = afterJump(clock);
+    this.change(endings.map((ending) => runAfter(ending, rules, now)));
     this.beginDeadLetters();
   }
 

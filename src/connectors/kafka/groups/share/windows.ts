@@ -59,9 +59,9 @@ export async function describeWindows(
   const found = await mapInSlices(partitionsOf(topics), async ({ topic, partition }) => {
     const channel = channelOf(topic, partition);
     const window = await batches.describeWindow({ channel, window: groupId, withRuns }).catch(unlessDeleted);
-    return window === undefined ? [] : [{ topic, partition, ...window }];
+    return window && { topic, partition, ...window };
   });
-  return found.flat();
+  return found.filter((one) => one !== undefined);
 }
 
 export async function removeWindows(

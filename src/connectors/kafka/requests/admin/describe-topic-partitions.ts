@@ -6,7 +6,7 @@ import { channelOf } from '../../topics/names.js';
 import { allTopics, requireTopicName, type Topic } from '../../topics/topics.js';
 import { ErrorCode } from '../../wire/errors.js';
 import type { DescribeTopicPartitionsResponseTopic as Described } from '../../wire/gen/messages.js';
-import { describeTopic } from '../metadata.js';
+import { describePartitions } from '../metadata.js';
 
 /** As Kafka's `max.request.partition.size.limit`. */
 const PAGE_PARTITIONS_MAX = 2_000;
@@ -38,11 +38,16 @@ export const describeTopicPartitions: Handler<'DescribeTopicPartitions'> = {
         continue;
       }
       const first = name === cursor?.topicName ? cursor.partitionIndex : 0;
-      const { topicId, partitions: all = [] } = describeTopic(topic, view);
+      const all = describePartitions(topic, view);
       const partitions = all
         .slice(first, first + left)
         .map((one) => ({ ...one, eligibleLeaderReplicas: [], lastKnownElr: [] }));
-      topics.push({ name, topicId, partitions, topicAuthorizedOperations: topicOperationsOf(call, name) });
+      topics.push({
+        name,
+        topicId: topic.id,
+        partitions,
+        topicAuthorizedOperations: topicOperationsOf(call, name),
+      });
       if (first + left < all.length)
         return { topics, nextCursor: { topicName: name, partitionIndex: first + left } };
       left -= partitions.length;
