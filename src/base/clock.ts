@@ -105,6 +105,12 @@ export class ManualClock implements Clock {
     return this.#timers.size;
   }
 
+  /** Like a process that was stopped for `ms`: the timers that fell due meanwhile run late. */
+  freeze(ms: number): void {
+    this.#now += ms;
+    this.advance(0);
+  }
+
   /** Moves time forward by `ms`, running every timer that falls due in order of its time. */
   advance(ms: number): void {
     const end = this.#now + ms;

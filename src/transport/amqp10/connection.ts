@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { Slice } from '../../base/slices.js';
+import { peerTimeout } from '../../base/peer-timeout.js';
 import { OVER_BUDGET_TEXT, type BodyBudget } from '../../base/body-budget.js';
 import { realTime, type Clock, type Timer } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
@@ -111,7 +112,7 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
     this.#handshake = new Handshake(this.#dialect.sasl, this.output);
     const { handshakeMs } = this.limits;
     const description = `The connection was not opened within ${handshakeMs} ms`;
-    this.#timers.push(this.#clock.after(handshakeMs, () => this.#force(description)));
+    this.#timers.push(peerTimeout(this.#clock, handshakeMs, () => this.#force(description)));
     stream.on('data', (chunk: Buffer) => this.#onData(chunk));
     stream.on('drain', () => {
       this.#input.set('unread-output', false);

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { realTime, type Clock, type Timer } from '../../base/clock.js';
+import { peerTimeout } from '../../base/peer-timeout.js';
 import type { Log } from '../../base/log.js';
 import { BodyBudget } from '../../base/body-budget.js';
 import type { GrpcStatus } from './status-codes.js';
@@ -112,7 +113,7 @@ export class GrpcConnections {
   #detectProtocol(socket: Socket): void {
     const preface = new PrefaceReader();
     const { clock } = this.#options;
-    const timer = clock.after(HTTP2_LIMITS.handshakeMs, () => socket.destroy());
+    const timer = peerTimeout(clock, HTTP2_LIMITS.handshakeMs, () => socket.destroy());
     const read = (chunk: Buffer): void => {
       const greeting = preface.push(chunk);
       if (greeting.kind === 'unknown-yet') return;

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../base/clock.js';
+import { peerTimeout } from '../../base/peer-timeout.js';
 import { inputOf } from './connection-input.js';
 
 export const SHARED_PORT_LIMITS = {
@@ -42,7 +43,7 @@ export class SharedPort {
 
   admit(socket: Socket): void {
     let seen: Buffer = Buffer.alloc(0);
-    const timer = this.#clock.after(SHARED_PORT_LIMITS.silenceMs, () => socket.destroy());
+    const timer = peerTimeout(this.#clock, SHARED_PORT_LIMITS.silenceMs, () => socket.destroy());
     const forget = (): void => {
       timer.cancel();
       this.#undecided.delete(socket);

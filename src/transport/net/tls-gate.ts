@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { createServer, TLSSocket, type PeerCertificate, type Server as TlsServer } from 'node:tls';
 import type { Clock, Timer } from '../../base/clock.js';
+import { peerTimeout } from '../../base/peer-timeout.js';
 import type { Log } from '../../base/log.js';
 import { logRefusal } from '../../base/refusal-log.js';
 import { ForwardedSocket } from './forwarded-socket.js';
@@ -134,7 +135,7 @@ export class TlsGate {
 
   /** Tells TLS from plain text by the first byte. */
   #detectTls(socket: Socket): void {
-    const timer: Timer = this.#clock.after(HANDSHAKE_MS, () => socket.destroy());
+    const timer: Timer = peerTimeout(this.#clock, HANDSHAKE_MS, () => socket.destroy());
     socket.once('close', () => timer.cancel());
     socket.once('data', (chunk: Buffer) => {
       timer.cancel();

@@ -66,6 +66,24 @@ describe('a store that was copied while clients were connected', () => {
   });
 });
 
+describe('a broker that was frozen', () => {
+  it.each([3000, 60_000])(
+    'reads the pings that waited for %i ms, and closes only the silent client',
+    async (ms) => {
+      const clock = new ManualClock();
+      const { open } = await start({ clock });
+      const pinging = await open({ keepalive: 2 });
+      const silent = await open({ keepalive: 2 });
+      pinging.send({ cmd: 'pingreq' });
+      clock.freeze(ms);
+      await pinging.expect({ cmd: 'pingresp' });
+      clock.advance(1000);
+      await silent.expect({ cmd: 'disconnect', reasonCode: 0x8d });
+      expect(await pinging.rest()).toEqual([]);
+    },
+  );
+});
+
 describe('with the test API', () => {
   it('moves message expiry, will delays and session expiry with the clock, but not keep-alive', async () => {
     const { open, advance, api } = await start({ config: TESTED });

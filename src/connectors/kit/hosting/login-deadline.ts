@@ -1,4 +1,5 @@
 import { realTime, type Clock, type Timer } from '../../../base/clock.js';
+import { peerTimeout } from '../../../base/peer-timeout.js';
 
 export const LOGIN_MS_MAX = 10_000;
 
@@ -15,7 +16,7 @@ export class LoginDeadline {
 
   /** A deadline that is running is never extended. */
   start(ms = LOGIN_MS_MAX): void {
-    this.#timer ??= this.#clock.after(ms, this.#close);
+    this.#timer ??= peerTimeout(this.#clock, ms, this.#close);
   }
 
   end(): void {

@@ -1,5 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { Slice } from '../../../base/slices.js';
+import { peerTimeout } from '../../../base/peer-timeout.js';
 import { OVER_BUDGET_TEXT, type BodyClaim } from '../../../base/body-budget.js';
 import { realTime, type Timer } from '../../../base/clock.js';
 import { holderOf } from '../../../base/memory/holder.js';
@@ -272,7 +273,7 @@ export class Connection implements Session, PeerConnection {
     const clock = realTime(this.context.clock);
     if (this.#input.isPaused && !this.output.isCongested) this.#heardAt = clock.now();
     const leftMs = this.#heardAt + limitMs - clock.now();
-    if (leftMs > 0) this.#timer = clock.after(leftMs, () => this.#watch(limitMs));
+    if (leftMs > 0) this.#timer = peerTimeout(clock, leftMs, () => this.#watch(limitMs));
     else {
       this.shared.counters.keep_alive_timeouts_total++;
       this.fail(

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 import { realTime, type Clock, type Timer } from '../../../base/clock.js';
+import { peerTimeout } from '../../../base/peer-timeout.js';
 import type { IdSource } from '../../../base/ids.js';
 import type { Log } from '../../../base/log.js';
 import { OVER_BUDGET_TEXT, type BodyBudget } from '../../../base/body-budget.js';
@@ -316,7 +317,7 @@ export class RestApi {
    * ping.
    */
   #pingLater(): void {
-    this.#pings = realTime(this.#options.clock).after(NATIVE_LIMITS.webSocketPingMs, () => {
+    this.#pings = peerTimeout(realTime(this.#options.clock), NATIVE_LIMITS.webSocketPingMs, () => {
       for (const [socket, answered] of this.#alive) {
         if (!answered) {
           socket.terminate();

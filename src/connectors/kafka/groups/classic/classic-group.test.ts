@@ -177,6 +177,17 @@ describe('a classic group', () => {
     expect(b.joined?.leader).toBe(b.memberId);
   });
 
+  it('takes the heartbeat that waited while the broker was frozen, and removes only the silent member', async () => {
+    const { world, a, b } = await pair();
+    world.real.freeze(2 * SESSION_MS);
+    expect(await b.heartbeat()).toBe('ok');
+    await world.pass(1000);
+    expect([await a.heartbeat(), await b.heartbeat()]).toEqual([
+      'UNKNOWN_MEMBER_ID',
+      'REBALANCE_IN_PROGRESS',
+    ]);
+  });
+
   it('removes a member that sends heartbeats but does not join, or does not sync', async () => {
     const { world, a, b } = await pair();
     const c = new Client(world);

@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../../../base/clock.js';
+import { peerTimeout } from '../../../../base/peer-timeout.js';
 import { fencedInstance, notCoordinator, unknownMember, type Membership } from '../group.js';
 import { GROUP_LIMITS } from '../limits.js';
 import { metadataBytesOf, metadataOf, refuseWaiting, type JoinRequest, type Member } from './member.js';
@@ -80,7 +81,7 @@ export class MemberList {
       this.#promised.delete(memberId);
       this.#onExpiry(undefined);
     };
-    this.#promised.set(memberId, this.#clock.after(timeoutMs, lapse));
+    this.#promised.set(memberId, peerTimeout(this.#clock, timeoutMs, lapse));
   }
 
   /** False if the id was not promised. */
@@ -107,7 +108,7 @@ export class MemberList {
 
   renewSession(member: Member): void {
     member.session?.cancel();
-    member.session = this.#clock.after(member.profile.sessionTimeoutMs, () => {
+    member.session = peerTimeout(this.#clock, member.profile.sessionTimeoutMs, () => {
       if (member.joining === undefined && member.syncing === undefined) this.#onExpiry(member);
       else this.renewSession(member);
     });

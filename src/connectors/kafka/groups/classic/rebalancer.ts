@@ -1,4 +1,5 @@
 import { realTime, type Timer } from '../../../../base/clock.js';
+import { peerTimeout } from '../../../../base/peer-timeout.js';
 import { ErrorCode, KafkaError } from '../../wire/errors.js';
 import { unknownMember, type GroupContext } from '../group.js';
 import { GROUP_LIMITS } from '../limits.js';
@@ -161,7 +162,7 @@ export class Rebalancer {
 
   #setDeadline(delayMs: number, run: () => void): void {
     this.#deadline?.cancel();
-    this.#deadline = realTime(this.#context.clock).after(delayMs, run);
+    this.#deadline = peerTimeout(realTime(this.#context.clock), delayMs, run);
   }
 
   /** Waits again for as long as new members arrive, up to the rebalance time-out. */

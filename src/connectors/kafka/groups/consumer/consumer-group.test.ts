@@ -147,6 +147,14 @@ describe('a group of the consumer protocol', () => {
     expect([(await world.describe()).state, world.storedKinds()]).toEqual(['Empty', ['kafka.group']]);
   });
 
+  it('takes the heartbeat that waited while the broker was frozen', async () => {
+    const { world, a } = await alone();
+    world.real.freeze(60_000);
+    expect(await a.heartbeat()).toBe('ok');
+    await world.pass(1000);
+    expect(await a.heartbeat()).toBe('ok');
+  });
+
   it('forgives one lost response, and fences any other epoch', async () => {
     const { world, a } = await alone();
     world.setTopic('t', 5);

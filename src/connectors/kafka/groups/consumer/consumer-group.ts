@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { realTime, type Timer } from '../../../../base/clock.js';
+import { peerTimeout } from '../../../../base/peer-timeout.js';
 import { ErrorCode, KafkaError } from '../../wire/errors.js';
 import {
   fencedInstance,
@@ -293,7 +294,7 @@ export class ConsumerGroup implements Group {
   }
 
   #evictAfter(member: Member, delayMs: number, cause: RebalanceCause): Timer {
-    return realTime(this.#context.clock).after(delayMs, () => {
+    return peerTimeout(realTime(this.#context.clock), delayMs, () => {
       this.#context.causes.noteRemoved(this.#id, member.profile, cause, member.joinedAt);
       this.#remove([member]);
     });

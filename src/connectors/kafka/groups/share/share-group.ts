@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { realTime, type Timer } from '../../../../base/clock.js';
+import { peerTimeout } from '../../../../base/peer-timeout.js';
 import { findTopic, type Topic } from '../../topics/topics.js';
 import { ErrorCode, KafkaError } from '../../wire/errors.js';
 import { requireRoom } from '../consumer/consumer-group.js';
@@ -267,7 +268,7 @@ export class ShareGroup implements Group {
   /** Adds or replaces a member, with a new session. */
   #admit(stored: StoredMember, joinedAt: number | undefined, connection?: AbortSignal): Member {
     const timeoutMs = Number(groupSetting(this.#context, this.#id, 'share.session.timeout.ms'));
-    const session = realTime(this.#context.clock).after(timeoutMs, () => {
+    const session = peerTimeout(realTime(this.#context.clock), timeoutMs, () => {
       this.#context.causes.noteRemoved(this.#id, stored, 'session-timeout', joinedAt);
       void this.#remove([stored.id]);
     });
