@@ -8,11 +8,13 @@ import {
 import type { Socket } from 'node:net';
 import type { FastifyInstance } from 'fastify';
 import type { MemoryAccount } from '../../base/memory/account.js';
+import { loadCode } from '../../base/lazy-code.js';
 import { nextTurn } from '../../base/turn.js';
 import type { Clock } from '../../base/clock.js';
 import type { Log } from '../../base/log.js';
 import { browserGuard, type BrowserSettings, type GetKind } from '../browser-guard/guard.js';
 import { headRequestOf } from '../browser-guard/node-request.js';
+import { DEFAULT_HTTP_LIMITS } from '../http1/limits.js';
 import { loadFastifyInSteps } from './fastify.js';
 import type { ListenerName } from '../net/consumer-connection.js';
 import { TcpListener, type PeerConnection } from '../net/tcp-listener.js';
@@ -22,7 +24,14 @@ import { inputOf } from '../net/connection-input.js';
 import { ChargedResponse } from './charged-response.js';
 import { requestsUpgradedAt, serveUpgrades } from './upgrades.js';
 
-const HTTP_LIMITS = { requestTimeout: 60_000, keepAliveTimeout: 72_000, maxHeaderSize: 32 * 1024 };
+const HTTP_LIMITS = {
+  headersTimeout: DEFAULT_HTTP_LIMITS.headersTimeoutMs,
+  requestTimeout: DEFAULT_HTTP_LIMITS.requestTimeoutMs,
+  // By default, Node checks these two timeouts only every 30 seconds.
+  connectionsCheckingInterval: 1_000,
+  keepAliveTimeout: 72_000,
+  maxHeaderSize: DEFAULT_HTTP_LIMITS.headerBytesMax,
+};
 
 export interface ApiOptions extends BrowserSettings {
   readonly kindOfGet: (url: string) => GetKind;
@@ -110,8 +119,8 @@ export class ApiListener extends TcpListener {
 export function lazyApp(log: Log, build: () => Promise<{ readonly app: FastifyInstance }>): RequestListener {
   let loading: ReturnType<typeof build> | undefined;
   return (request, response) => {
-    loading ??= loadFastifyInSteps()
-      .then(build)
+    loading ??= loadCode(loadFastifyInSteps)
+      .then(() => loadCode(build))
       .then(async (built) => {
         await nextTurn();
         await built.app.ready();
@@ -124,6 +133,7 @@ export function lazyApp(log: Log, build: () => Promise<{ readonly app: FastifyIn
         if (!request.socket.destroyed) app.routing(request, response);
       },
       (error: unknown) => {
+        loading = undefined;
         log.error('Failed to load an HTTP API', { error });
         response.destroy();
       },

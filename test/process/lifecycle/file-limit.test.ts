@@ -1,20 +1,36 @@
 import { once } from 'node:events';
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { spawnBroker } from '../../support/broker/process.js';
+import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
+import { RawMqtt } from '../../support/protocol-helpers/mqtt-wire.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 
 const FILES_MAX = 200;
 
+async function start(): Promise<BrokerProcess> {
+  const folder = temporaryFolder();
+  const broker = await spawnBroker({
+    folder: folder.path,
+    wrapper: ['sh', '-c', `ulimit -n ${FILES_MAX} && exec "$@"`, 'sh'],
+  });
+  onTestFinished(() => broker.kill().then(() => folder.remove()));
+  return broker;
+}
+
+async function useUpDescriptors(port: number): Promise<Socket[]> {
+  const idle = Array.from({ length: FILES_MAX }, () =>
+    connect(port, '127.0.0.1').on('error', () => undefined),
+  );
+  onTestFinished(() => idle.forEach((socket) => socket.destroy()));
+  // Node closes a connection for which it has no descriptor.
+  await expect.poll(() => idle.some((socket) => socket.resume().destroyed)).toBe(true);
+  return idle;
+}
+
 it.skipIf(process.platform !== 'linux')(
   'reports its memory and goes on while it has no file descriptor left',
   async () => {
-    const folder = temporaryFolder();
-    const broker = await spawnBroker({
-      folder: folder.path,
-      wrapper: ['sh', '-c', `ulimit -n ${FILES_MAX} && exec "$@"`, 'sh'],
-    });
-    onTestFinished(() => broker.kill().then(() => folder.remove()));
+    const broker = await start();
     const port = broker.port('api');
     const scraper = connect(port, '127.0.0.1').setEncoding('utf8');
     const scrape = async (): Promise<string> => {
@@ -30,12 +46,27 @@ it.skipIf(process.platform !== 'linux')(
       return text;
     };
     await scrape();
-    const idle = Array.from({ length: FILES_MAX }, () =>
-      connect(port, '127.0.0.1').on('error', () => undefined),
-    );
-    onTestFinished(() => [scraper, ...idle].forEach((socket) => socket.destroy()));
-    // Node closes a connection for which it has no descriptor.
-    await expect.poll(() => idle.some((socket) => socket.resume().destroyed)).toBe(true);
+    onTestFinished(() => void scraper.destroy());
+    await useUpDescriptors(port);
     expect(await scrape()).toMatch(/^polymq_process_memory_bytes\{kind="rss"\} [1-9]/m);
+  },
+);
+
+it.skipIf(process.platform !== 'linux')(
+  'serves a protocol whose first client came while it had no file descriptor left',
+  async () => {
+    const broker = await start();
+    const idle = await useUpDescriptors(broker.port('api'));
+    const port = broker.port('mqtt');
+    const hasFailedToLoad = async (): Promise<boolean> => {
+      // This frees a descriptor for the connection, but none for the protocol's code.
+      idle.shift()?.destroy();
+      await RawMqtt.open(port).catch(() => undefined);
+      return broker.lines.some(({ message }) => message === "Failed to load the protocol's code");
+    };
+    await expect.poll(hasFailedToLoad).toBe(true);
+    for (const socket of idle) socket.destroy();
+    await expect.poll(async () => (await RawMqtt.open(port)).connack).toMatchObject({ reasonCode: 0 });
+    expect((await fetch(`http://127.0.0.1:${broker.port('api')}/ready`)).status).toBe(200);
   },
 );

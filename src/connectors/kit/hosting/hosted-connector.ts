@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { loadCode } from '../../../base/lazy-code.js';
 import { BrokerError } from '../../../core/errors.js';
 import { ON_CONTROLLER } from '../../../core/ports/placement.js';
 import type { ChannelPrefix } from '../channel-prefixes.js';
@@ -165,9 +166,11 @@ export class HostedConnector implements Connector {
   }
 
   async #create(): Promise<Loaded> {
-    const protocol = await this.#parts.load();
+    const protocol = await loadCode(() => this.#parts.load());
     this.#requireRunning();
-    const server = await protocol.createServer({ ...this.#context, ports: this.#ports });
+    const server = await loadCode(async () =>
+      protocol.createServer({ ...this.#context, ports: this.#ports }),
+    );
     try {
       await server.restore?.();
       this.#parts.install(server.hooks);
@@ -188,13 +191,9 @@ export class HostedConnector implements Connector {
     await this.#context.routesStarted;
     const { protocol, server } = await this.#load();
     const { host, browserOrigins, bodies, clock, log } = this.#context;
-    const open = await protocol.sessionsOf(listener, server.shared, {
-      host,
-      browserOrigins,
-      bodies,
-      clock,
-      log,
-    });
+    const open = await loadCode(async () =>
+      protocol.sessionsOf(listener, server.shared, { host, browserOrigins, bodies, clock, log }),
+    );
     return (context) => {
       // Only a client that has logged in can store messages, and nobody else may cause a write to the store.
       const logIn: SessionContext['logIn'] = async (credentials) => {
