@@ -90,11 +90,17 @@ export class ForwardedConnections {
     });
   }
 
-  /** Asks the leader to close this node's connections in their protocols. Rejects if it does not answer. */
-  async leave(): Promise<void> {
+  /** Asks the leader to close this node's connections in their protocols. Returns false if there is no leader, and rejects if it does not answer. */
+  async leave(): Promise<boolean> {
     const leader = await this.#findLeader();
-    if (leader === undefined) throw new BrokerError('unavailable', 'The cluster has no leader at the moment');
-    await this.#options.bus.request(leader, SERVICE, NOTHING, LEAVE_TIMEOUT_MS);
+    if (leader === undefined) return false;
+    try {
+      await this.#options.bus.request(leader, SERVICE, NOTHING, LEAVE_TIMEOUT_MS);
+    } catch (error) {
+      // A leader that is stopping has ended this service, and closes all its connections without being asked.
+      if (BrokerError.from(error).errorCode !== 'missing-service') throw error;
+    }
+    return true;
   }
 
   /**

@@ -6,7 +6,7 @@ import type { Journal, JournalStats } from '../core/ports/journal.js';
 import type { ClusterSource } from './cluster-status.js';
 import { memoryMetrics } from './memory-report.js';
 import { METRICS_CONTENT_TYPE, MetricSet } from './metric-set.js';
-import { clusterMetrics, processMetrics, watchEventLoop } from './node-metrics.js';
+import { clusterMetrics, ioThreadMetrics, processMetrics, watchEventLoop } from './node-metrics.js';
 import { QueueMetrics, type QueueSources } from './queue-metrics.js';
 import { certificateMetrics, type CertificateExpiry } from './security/certificate-expiry.js';
 import type { SecurityStats } from './security/security.js';
@@ -51,9 +51,7 @@ export function createMetrics(sources: MetricsSources): Metrics {
   let statuses: readonly NamedStatus[] = [];
   brokerMetrics(metrics, stats);
   if (sources.memory !== undefined) memoryMetrics(metrics, sources.memory);
-  metrics.gauge('io_thread_connections', 'Open connections of each running I/O thread.', () =>
-    (sources.threadConnections?.() ?? []).map((value, i) => ({ labels: { thread: String(i + 1) }, value })),
-  );
+  ioThreadMetrics(metrics, () => sources.threadConnections?.() ?? []);
   metrics.counter('messages_dropped_total', 'Messages that the broker discarded, by reason.', () =>
     Array.from(sources.drops ?? [], ([reason, value]) => ({ labels: { reason }, value })),
   );

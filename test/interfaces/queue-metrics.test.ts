@@ -185,6 +185,7 @@ describe('the alert rules and the Grafana dashboard', { timeout: 120_000 }, () =
     const clusterNode = createStandbyMetrics({
       cluster: () => ({ node: 'a', members: [], partitions: [partition], skippedDeclarations }),
       forwarded: () => ({ open: 0, total: 0, refused: 0 }),
+      threadConnections: () => [],
       version: '1',
     });
     onTestFinished(() => clusterNode.stop());

@@ -76,9 +76,9 @@ class Standby {
   }
 
   /** Makes the other node the leader, which handles each connection with `serve`. */
-  serve(serve: (socket: ForwardedSocket, listener: string) => void): void {
+  serve(serve: (socket: ForwardedSocket, listener: string) => void): () => void {
     this.leader = 'other';
-    this.#leader.serve(
+    return this.#leader.serve(
       (head, stream) =>
         new Promise((resolve) => {
           const socket = new ForwardedSocket(stream, head);
@@ -102,6 +102,10 @@ class Standby {
     socket.on('error', () => undefined);
     await once(socket, 'connect');
     return socket;
+  }
+
+  drain(): Promise<void> {
+    return this.#listeners.drain(3_600_000);
   }
 
   unbind(): Promise<void> {
@@ -141,6 +145,30 @@ describe('a standby', () => {
       socket.end('hello');
       expect(await rest(socket)).toBe(`${listener} hello`);
     }
+  });
+
+  it('drains while its leader stops too, and passes on what that leader still sends', async () => {
+    await start();
+    const served = deferred<ForwardedSocket>();
+    const refuseForwarded = standby.serve((socket) => served.resolve(socket.resume()));
+    const client = await standby.dial('amqp');
+    client.write('hello');
+    const forwarded = await served.promise;
+    refuseForwarded();
+    const drained = standby.drain();
+    forwarded.end('goodbye');
+    expect(await Promise.all([rest(client), drained])).toEqual(['goodbye', undefined]);
+  });
+
+  it('drains at once if its leader has gone', async () => {
+    await start();
+    const served = deferred<ForwardedSocket>();
+    standby.serve((socket) => served.resolve(socket));
+    await standby.dial('amqp');
+    await served.promise;
+    standby.leader = undefined;
+    standby.clock.advance(1000);
+    await expect(standby.drain()).resolves.toBeUndefined();
   });
 
   it('forwards the last bytes of a client that disconnects at once', async () => {
@@ -285,6 +313,7 @@ describe('the API of a standby', () => {
     expect(status).toMatchObject({ node: 'self' });
     const metrics = await (await fetch(standby.url('api', '/metrics'))).text();
     expect(metrics).toContain('polymq_forwarded_connections_since_start 0');
+    expect(metrics).toContain('# TYPE polymq_io_thread_connections gauge');
     expect(metrics).toContain('polymq_cluster_lag_messages{member="self",host="h"} 3');
   });
 

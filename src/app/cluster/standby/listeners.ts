@@ -87,10 +87,10 @@ export class StandbyListeners {
     await this.#api?.stop();
   }
 
-  /** Stops accepting and waits up to `graceMs` for running calls. Rejects at once if there is no leader. */
+  /** Stops accepting and waits up to `graceMs` for running calls. Without a leader, no call can finish, so it returns at once. */
   async drain(graceMs: number): Promise<void> {
     const gone = this.#listeners.map((listener) => listener.drain(graceMs));
-    if (this.#open > 0) await this.#options.connections.leave();
+    if (this.#open > 0 && !(await this.#options.connections.leave())) return;
     await Promise.all(gone);
   }
 
