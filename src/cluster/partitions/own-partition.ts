@@ -198,7 +198,10 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
     return locks.acquire(request);
   }
 
-  /** Runs a call that stores messages once, and in the order of its node's calls. */
+  /**
+   * Runs a call that stores messages. If the call is numbered, a retry gets the first attempt's result and stores nothing. The call fails
+   * while an earlier failed call of the same node awaits its retry, so that the node's messages keep their order.
+   */
   #store<T>(
     call: CallNumber | undefined,
     codec: ResultCodec<NoInfer<T>>,
@@ -208,8 +211,8 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
     const inTurn = (): Promise<T> => {
       if (call === undefined) return run();
       const { calls } = this.broker;
-      // Look for a stored result again. A claim may have restored the call's journal entry while the call waited for the
-      // take-over.
+      // `once` found no stored result, but the call may since have waited for this leader to take over. During that wait, the
+      // calling node may have handed in the journal entry of the first attempt.
       const stored = calls.of(call)?.stored;
       if (stored !== undefined) return recall(this, codec, stored);
       if (calls.takeTurn(call)) return run();

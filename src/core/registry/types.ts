@@ -21,7 +21,7 @@ export type Change =
       readonly ifMissing?: boolean;
       /** With several partitions: whose partition it is to share. Absent: one of the emptiest. */
       readonly at?: ChannelTarget;
-      /** Its connector lets it leave the controller partition, where its prefix would keep it. */
+      /** Allows any partition, although channels with this name's prefix are by default created in the controller partition. */
       readonly isSpread?: boolean;
     }
   | { readonly do: 'update-queue'; readonly channel: ChannelName; readonly settings: Partial<QueueSettings> }
@@ -32,7 +32,7 @@ export type Change =
       readonly settings?: Partial<LogSettings>;
       readonly ifMissing?: boolean;
       readonly at?: ChannelTarget;
-      /** Its connector lets it leave the controller partition, where its prefix would keep it. */
+      /** Allows any partition, although channels with this name's prefix are by default created in the controller partition. */
       readonly isSpread?: boolean;
     }
   | { readonly do: 'update-log'; readonly channel: ChannelName; readonly settings: Partial<LogSettings> }
