@@ -1,17 +1,7 @@
 // Inspecting and debugging.
-import { devWith, type Recipes } from './common.js';
+import { deadLetters, devWith, type Recipes } from './common.js';
 
 const ORDER = '{"order":{"id":7},"error":"timeout"}';
-/** Sends through `sqs.orders` to its dead-letter queue. */
-const deadLetters = (...bodies: string[]): string =>
-  [
-    ...bodies.map(
-      (body) =>
-        `sqs SendMessage '${JSON.stringify({ QueueUrl: 'orders', MessageBody: body, MessageAttributes: { region: { DataType: 'String', StringValue: 'eu' } } })}'`,
-    ),
-    `sqs ReceiveMessage '{"QueueUrl": "orders", "MaxNumberOfMessages": 10, "VisibilityTimeout": 1}'`,
-    `post test/clock '{"advanceMs": 2000}'`,
-  ].join('\n');
 
 export const COMMANDS: Recipes = {
   'docs/reference/command-line.md': {
@@ -54,13 +44,7 @@ export const COMMANDS: Recipes = {
           polymq send sqs.orders held
           sqs ReceiveMessage '{"QueueUrl": "orders", "VisibilityTimeout": 3600}'`,
       },
-      '--field error=timeout': {
-        // Each command after the second needs a new dead letter.
-        replace: {
-          'polymq redrive sqs.orders-dlq 7-1798316931916': `${deadLetters('first', 'poison')}
-            polymq redrive sqs.orders-dlq "$(polymq search sqs.orders-dlq first --json | jq -r .ref)"`,
-        },
-      },
+
       '[SNS envelope': {
         before: `polymq resources create sns-subscription orders -s queue=parked
           polymq send sns.orders "$(printf '{"order":"A-101","total":12}' | gzip | base64)"`,

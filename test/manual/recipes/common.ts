@@ -19,6 +19,24 @@ export function devWith(declarations: string): string {
   return `echo '${declarations}' > declared.yaml\npolymq dev --config declared.yaml`;
 }
 
+/** Sends through `sqs.orders` to its dead-letter queue. */
+export const deadLetters = (...bodies: string[]): string =>
+  [
+    ...bodies.map(
+      (body) =>
+        `sqs SendMessage '${JSON.stringify({ QueueUrl: 'orders', MessageBody: body, MessageAttributes: { region: { DataType: 'String', StringValue: 'eu' } } })}'`,
+    ),
+    `sqs ReceiveMessage '{"QueueUrl": "orders", "MaxNumberOfMessages": 10, "VisibilityTimeout": 1}'`,
+    `post test/clock '{"advanceMs": 2000}'`,
+  ].join('\n');
+
+/** Kafka's scripts only start these classes. */
+export const WITH_KAFKA_TOOLS: Step = {
+  needs: ['java', '"$CACHE/sdks/kafka"'],
+  before: `kafka-configs.sh() { java -cp "$CACHE/sdks/kafka/*" org.apache.kafka.tools.ConfigCommand "$@"; }
+    kafka-console-share-consumer.sh() { java -cp "$CACHE/sdks/kafka/*" org.apache.kafka.tools.consumer.ConsoleShareConsumer "$@"; }`,
+};
+
 export const SECURED = 'polymq secure etc\npolymq serve --config etc/polymq.yaml\n. etc/admin.env';
 
 /** Goes to the clone, whose build is up to date, and keeps its scripts from building again. */

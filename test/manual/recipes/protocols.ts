@@ -1,6 +1,6 @@
 // The protocols, and what joins them.
 import { codeOf } from '../blocks.js';
-import { devWith, WITH_AWSL, withKit, type Recipes } from './common.js';
+import { devWith, WITH_AWSL, WITH_KAFKA_TOOLS, withKit, type Recipes } from './common.js';
 
 const REGISTER_ORDER = codeOf('docs/reference/schema-registry.md', 'curl localhost:8081')
   .join('')
@@ -114,15 +114,7 @@ export const PROTOCOLS: Recipes = {
     },
   },
   'docs/protocols/kafka-share-groups.md': {
-    needs: ['java', '"$CACHE/sdks/kafka"'],
-    blocks: {
-      'kafka-console-share-consumer.sh': {
-        // Kafka's scripts only start these classes.
-        before: `kafka-configs.sh() { java -cp "$CACHE/sdks/kafka/*" org.apache.kafka.tools.ConfigCommand "$@"; }
-          kafka-console-share-consumer.sh() { java -cp "$CACHE/sdks/kafka/*" org.apache.kafka.tools.consumer.ConsoleShareConsumer "$@"; }`,
-        prints: 'resize 42',
-      },
-    },
+    blocks: { 'kafka-console-share-consumer.sh': { ...WITH_KAFKA_TOOLS, prints: 'resize 42' } },
   },
   'docs/reference/amqp.md': {
     blocks: {
@@ -153,15 +145,7 @@ export const PROTOCOLS: Recipes = {
       },
     },
   },
-  'docs/reference/message-groups.md': {
-    setUp: devWith('connectors: { amqp: { managementEnable: true } }'),
-    blocks: {
-      'by-customer': {
-        after: 'curl -u guest:guest localhost:15672/api/queues/%2F/orders',
-        prints: '"policy":"by-customer"',
-      },
-    },
-  },
+
   'docs/reference/shovels.md': { blocks: { 'parameters/shovel': { prints: '"name":"orders"' } } },
   'docs/protocols/mqtt.md': { setUp: WITH_ARCHIVER, blocks: { 'polymq peek': { prints: '21.5' } } },
   'docs/reference/mqtt.md': {

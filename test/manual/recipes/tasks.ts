@@ -1,8 +1,21 @@
 // The pages about tasks. The steps check what the text says about each example.
-import { devWith, withKit, type Recipes } from './common.js';
+import type { Step } from '../plan.js';
+import { deadLetters, devWith, WITH_KAFKA_TOOLS, withKit, type Recipes } from './common.js';
 
 const START_WITH_BLOCK = 'polymq dev --config "$FILE"';
 const lacks = (channel: string, text: string): string => `! polymq search ${channel} ${text}`;
+
+const SELECTED_DEAD_LETTERS: Step = {
+  before: `polymq resources create sqs-queue parked
+    polymq resources create sqs-queue orders-dlq
+    polymq resources create sqs-queue orders -s deadLetter.queue=orders-dlq -s maxReceiveCount=1
+    ${deadLetters('{"error":"timeout"}', 'other')}`,
+  // Each command after the second needs a new dead letter.
+  replace: {
+    'polymq redrive sqs.orders-dlq 7-1798316931916': `${deadLetters('first', 'poison')}
+      polymq redrive sqs.orders-dlq "$(polymq search sqs.orders-dlq first --json | jq -r .ref)"`,
+  },
+};
 
 export const TASKS: Recipes = {
   'docs/tasks/retries.md': {
@@ -18,46 +31,43 @@ export const TASKS: Recipes = {
             channel.reject(message, true);
           });`,
       },
-      'polymq redrive': { after: 'polymq search amqp.default.jobs resize' },
+      'polymq redrive amqp': { after: 'polymq search amqp.default.jobs resize' },
+      '--field error=timeout': SELECTED_DEAD_LETTERS,
+      'kafka-console-share-consumer.sh': {
+        ...WITH_KAFKA_TOOLS,
+        after: 'polymq search kafka.dlq.orders "not JSON"',
+      },
     },
   },
   'docs/tasks/order.md': {
     blocks: {
       'polymq peek': { prints: 'its message group is blocked' },
-      '--tag customer=ann': {
-        after: `polymq send amqp.default.orders 'ann paid' --tag customer=ann
-          post queues/amqp.default.orders/receive '{"leaseMs": 60000}'
-          polymq peek amqp.default.orders`,
-        prints: "group 'ann' is blocked",
+      'by-customer': {
+        after: 'curl -u guest:guest localhost:15672/api/queues/%2F/orders',
+        prints: '"policy":"by-customer"',
       },
     },
   },
   'docs/tasks/delays.md': {
     blocks: {
-      scheduleMessages: { before: 'polymq resources create servicebus-queue reminders' },
+      createSchedule: { after: 'polymq resources get scheduler-schedule default:order-7' },
+      '--expire 60': { after: `post test/clock '{"advanceMs": 61000}'\n${lacks('sqs.reminders', 'valid')}` },
       'sqs.later': { after: 'eventually polymq search kafka.reminders "order 8"' },
       'polymq discard': { prints: '1 message deleted' },
     },
   },
   'docs/tasks/fan-out.md': {
     blocks: {
-      FilterPolicy: {
-        after: [
-          START_WITH_BLOCK,
-          'for topic in sns gcp servicebus; do for kind in created paid; do polymq send $topic.shop $kind --tag kind=$kind; done; done',
-          ...['sqs.', 'gcp.sub.', 'servicebus.shop/subscriptions/'].flatMap((prefix) => [
-            `polymq search ${prefix}audit created`,
-            `polymq search ${prefix}billing paid`,
-            lacks(`${prefix}billing`, 'created'),
-          ]),
-        ].join('\n'),
+      '--dry-run': { prints: 'amqp.default.audit' },
+      "subscription('billing')": { after: 'polymq search gcp.sub.audit --attribute kind=created' },
+      "createReceiver('shop'": {
+        after: 'polymq search servicebus.shop/subscriptions/audit --attribute kind=created',
       },
-      '--dry-run': { before: 'node block.mjs', prints: 'sqs.billing' },
     },
   },
   'docs/tasks/duplicates.md': {
     blocks: {
-      requiresDuplicateDetection: { after: '[ "$(polymq peek servicebus.payments --json | wc -l)" = 1 ]' },
+      'idempotent: true': { after: 'curl -fsS localhost:8080/api/v1/test/faults', prints: '"applied":1' },
       'mq.faults.add': withKit(
         `const invoices = await sqs.createQueue({ QueueName: 'invoices' });
         const handled = new Set();
