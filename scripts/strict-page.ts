@@ -4,18 +4,11 @@ import { pathToFileURL } from 'node:url';
 import { formatted } from './formatted.js';
 import type { StrictPoint } from '../src/core/strict/points.js';
 import { STRICT_LIMITS } from '../src/core/strict/strict-mode.js';
-import { SETTINGS } from '../src/app/settings.js';
-import { textOfDefault } from '../src/ops/config/setting.js';
 
 export const STRICT_PAGE_FILE = join(import.meta.dirname, '../docs/strict-mode.md');
 export const STRICT_NAMES_FILE = join(import.meta.dirname, '../src/ops/config/gen/strict-names.ts');
 
 const ENFORCED_BY = { plain: 'strict mode', optional: '`all`', warning: 'name only' };
-
-const SETTING_ROWS = SETTINGS.filter(({ strictDefault }) => strictDefault !== undefined).map(
-  (setting) =>
-    `| \`${setting.environment}\` | \`${textOfDefault(setting, setting.strictDefault)}\` | \`${setting.strictPoints.join('`, `')}\` |`,
-);
 
 const HEAD = `# Strict mode
 
@@ -47,7 +40,7 @@ STRICT_POINTS=all,-sqs-purged-recently polymq dev --strict
 | \`all\` | It warns until you list \`all\` or its name. New points are of this kind. |
 | name only | It is a warning: the real service accepts the request, at least in one of its tiers, or the source is unclear. |
 
-\`-NAME\` turns a point into a warning, wherever it stands in the list. The list also works without strict mode. An unknown name is an error at the start.
+\`-NAME\` turns a point into a warning, wherever it stands in the list. The list also works without strict mode. Some points change the default of a [setting](settings.md). An empty "Otherwise" below means that Polymq accepts the request.
 
 ## See what would fail
 
@@ -57,15 +50,10 @@ At a point that is not enforced, the broker remembers what it would have refused
 - The [console](console.md) has it under Strict mode, and the [admin API](reference/admin-api.md) at \`GET /api/v1/strict\`. Each node of a cluster has its own list, which lasts until it stops.
 - The log has one warning for each point and resource. With \`startTestBroker\`, that is a process warning of the type \`PolymqWarning\`, which Node.js prints.
 - The HTTP test API has it in the field \`warnings\` of each response that it applies to.
-
-## Settings that it changes
-
-These [settings](settings.md) have another default while their points are enforced. A value that you set yourself wins.
-
-| Setting | In strict mode | Points |
-| - | - | - |
-${SETTING_ROWS.join('\n')}
 `;
+
+/** What the reader expects of a point that is not enforced, so the tables leave it out. */
+const ACCEPTED = 'It is accepted.';
 
 const SOURCE = join(import.meta.dirname, '../src');
 
@@ -95,7 +83,7 @@ export async function strictPage(): Promise<string> {
       .filter((point) => point.area === area)
       .map(
         ({ name, level, rule, otherwise, source }) =>
-          `| \`${name}\` | ${ENFORCED_BY[level ?? 'plain']} | ${rule} | ${otherwise} | ${source} |`,
+          `| \`${name}\` | ${ENFORCED_BY[level ?? 'plain']} | ${rule} | ${otherwise === ACCEPTED ? '' : otherwise} | ${source} |`,
       ),
   ]);
   return formatted(STRICT_PAGE_FILE, [HEAD, ...sections].join('\n'));

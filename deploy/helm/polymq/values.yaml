@@ -31,7 +31,7 @@ cluster:
   # A later change of the replicas leaves the partitions as they are.
   replicas: 3
   nats:
-    # Your own servers, separated by commas: NATS 2.12 or later with the settings in docs/reference/own-nats.md. Default: the chart runs three.
+    # Your own servers, separated by commas: NATS 2.12 or later with the settings in docs/own-nats.md. Default: the chart runs three.
     url: ''
     # A Secret with a credentials file for your own servers, under the key nats.creds. For a password or a token, use existingSecrets.
     credentialsSecret: ''
@@ -87,7 +87,7 @@ settings: {}
 # The configuration file, written as YAML here or passed with `--set-file config=polymq.yaml`. It is stored in a ConfigMap.
 config: null
 # A Secret with the configuration file under the key polymq.yaml, instead of `config`. If the file turns on TLS, also set tls.existingSecret.
-# With secure.enabled, the file must declare the chart's users. See docs/reference/helm-chart.md.
+# With secure.enabled, the file must declare the chart's users. See docs/kubernetes.md.
 existingConfigSecret: ''
 
 # Names of Secrets whose keys become environment variables, such as CONNECTORS_AWS_CREDENTIALS or NATS_PASSWORD.

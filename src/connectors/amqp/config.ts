@@ -134,7 +134,7 @@ export const amqpConfigSchema = v.object({
   rabbitmqMetrics: choiceSetting(
     ['off', 'aggregated', 'per-object', 'detailed'],
     'off',
-    "Add [RabbitMQ's metrics](reference/metrics.md#rabbitmqs-metrics) to `/metrics`, in the form of that endpoint of its Prometheus plug-in.",
+    "Add [RabbitMQ's metrics](migrate/rabbitmq.md#keep-your-dashboards) to `/metrics`, in the form of that endpoint of its Prometheus plug-in.",
   ),
   definitionsFile: setting(
     v.string(),

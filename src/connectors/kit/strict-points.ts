@@ -6,6 +6,6 @@ export const RESET_POINTS = strictPoints('Test kit', {
     level: 'optional',
     rule: 'A full reset keeps the resources that a running consumer has set up, and the topics whose ids a connected client knows.',
     otherwise: 'They are removed, and the client fails or gets no more messages.',
-    source: '[Reset](reference/test-reference.md#beside-a-running-application)',
+    source: '[Reset](testing.md#beside-a-running-application)',
   },
 });

@@ -4,20 +4,24 @@ const HEAD = `# Settings reference
 
 <!-- Written by \`npm run generate -- settings\` from the schema; do not edit. -->
 
-Each entry gives a setting's environment variable, its command-line flag and its key in the configuration file.
+Each entry gives a setting's environment variable and its key in the configuration file. Its flag is the variable in lower case with hyphens, so \`API_PORT\` is \`--api-port\`, unless the entry names another.
 [Configuration](configuration.md) explains precedence, the file format and how to declare queues and topics.
 
-- A setting without a default is empty.
+- A setting without a default is empty, and a switch without one is off.
 - Port 0 lets the operating system choose a free port. The \`ready\` log line shows which.
 - Byte counts accept a unit, in powers of 1024: \`64KiB\`, \`2M\`, \`1GB\`.
 - A connector is off unless it is enabled. \`polymq serve --all\` enables all that are not explicitly disabled.
 - "In \`dev\`" gives the default of the [dev profile](dev.md) where it differs.
-- "In strict mode" gives the default in [strict mode](strict-mode.md), which wins over that of the profile.
+- "In strict mode" gives the default in [strict mode](strict-mode.md), with the points that cause it. It wins over that of the profile.
 `;
 
 /** No bounds, those of any count, or those of any port. */
 function hasObviousBounds({ bounds, key }: Setting): boolean {
-  return bounds === '' || bounds === '≥ 0' || (bounds === '0–65535' && /port$/i.test(key));
+  return ['', '≥ 0', '≥ 1'].includes(bounds) || (bounds === '0–65535' && /port$/i.test(key));
+}
+
+function hasObviousFlag({ environment, flag }: Setting): boolean {
+  return flag === `--${environment.toLowerCase().replaceAll('_', '-')}`;
 }
 
 /** The reference page of all settings, as Markdown. */
@@ -35,20 +39,23 @@ export function configurationPage(settings: readonly Setting[]): string {
 
 function entry(setting: Setting): string {
   const shown = (text: string): string => (text === '' ? 'empty' : `\`${text}\``);
-  const { devDefault, strictDefault, devVariable } = setting;
+  const { devDefault, strictDefault, strictPoints, devVariable } = setting;
   const usual = textOfDefault(setting);
   const facts = [
-    ...(usual === '' ? [] : [`Default: \`${usual}\`.`]),
+    ...(usual === '' || usual === 'false' ? [] : [`Default: \`${usual}\`.`]),
     ...(devDefault === undefined ? [] : [`In \`dev\`: ${shown(textOfDefault(setting, devDefault))}.`]),
     ...(strictDefault === undefined
       ? []
-      : [`In strict mode: ${shown(textOfDefault(setting, strictDefault))}.`]),
+      : [
+          `In strict mode: ${shown(textOfDefault(setting, strictDefault))} (${strictPoints.map(shown).join(', ')}).`,
+        ]),
     ...(devVariable === undefined
       ? []
       : [`\`dev\` also reads \`${devVariable.name}${devVariable.isNumbered === true ? '1`, `2`, …' : '`.'}`]),
     ...(hasObviousBounds(setting) ? [] : [`Allowed: ${setting.bounds.replaceAll(' | ', ', ')}.`]),
   ];
   const others = setting.otherEnvironments.map((name) => ` (also \`${name}\`)`).join('');
-  const names = `**\`${setting.environment}\`**${others} · \`${setting.flag}\` · \`${setting.key}\``;
+  const flag = hasObviousFlag(setting) ? '' : ` · \`${setting.flag}\``;
+  const names = `**\`${setting.environment}\`**${others}${flag} · \`${setting.key}\``;
   return `- ${names}\\\n  ${[setting.description, ...facts].join(' ')}`;
 }

@@ -124,7 +124,7 @@ export const logSettings = v.object({
     v.string(),
     '',
     'Comma-separated variable names. The broker warns once when it accepts a request only because of one of these settings. In `dev`, ' +
-      'they are the settings that are [more lenient than in `serve`](reference/dev.md#what-serve-would-refuse) and that you have not set.',
+      'they are the settings that are [more lenient than in `serve`](dev.md#what-serve-would-refuse) and that you have not set.',
   ),
 });
 

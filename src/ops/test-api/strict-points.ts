@@ -43,7 +43,7 @@ export const TEST_KIT_POINTS = strictPoints('Test kit', {
     level: 'optional',
     rule: 'A reset waits until consumers have finished the messages that they hold.',
     otherwise: 'What a consumer sends for such a message reaches the next test.',
-    source: '[Reset](reference/test-reference.md#beside-a-running-application)',
+    source: '[Reset](testing.md#beside-a-running-application)',
   },
   'clock-after-reset': {
     rule: 'A reset returns the clock to real time.',

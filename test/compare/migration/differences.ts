@@ -69,7 +69,7 @@ export const MIGRATION_DIFFERENCES: readonly Difference<Step>[] = [
     name: 'an accepted risk',
     reason: 'The operator has chosen to move a queue or an exchange that differs.',
     documented: 'until you remove the cause or accept it',
-    page: 'docs/migrate/rabbitmq.md',
+
     rewrite(seen) {
       const accepted = named(seen, /\(--accept \w+:\w+\/(@(?:p0|xr))\)$/);
       const observers = differingObservers(seen).filter((one) => accepted.includes(resourceOf(one)));

@@ -14,7 +14,7 @@ let rabbit: Server | undefined;
 export const suite: Suite<Step> = {
   referenceName: 'The unmigrated copy',
   missing: amqp.missing,
-  page: 'docs/reference/rabbitmq-migration.md',
+  page: 'docs/migrate/rabbitmq.md',
   environment: amqp.environment,
   differences: DIFFERENCES,
   clusterDifferences: [],

@@ -10,7 +10,7 @@ import { eventually, PROJECT, TARGET } from './support/target.js';
 
 const { natsChart, natsImage, previousImage } = TARGET;
 const VALUES = {
-  ...parse(codeOf('docs/reference/helm-chart.md', 'nats-0.nats-headless')[0]!),
+  ...parse(codeOf('docs/kubernetes.md', 'nats-0.nats-headless')[0]!),
   config: { log: { level: 'info' } },
 };
 

@@ -126,7 +126,7 @@ describe('a cluster with secure.enabled', () => {
 describe('a secured node from a tool that only renders the chart', () => {
   const namespace = new Namespace();
   const release = new Release(namespace);
-  const [USERS = ''] = codeOf('docs/reference/helm-chart.md', '${ADMIN_PASSWORD}');
+  const [USERS = ''] = codeOf('docs/kubernetes.md', '${ADMIN_PASSWORD}');
   const render = (secure: object, ...flags: string[]): Promise<string> => {
     const values = {
       image: imageValues(TARGET.image),

@@ -1,5 +1,5 @@
 // Inspecting and debugging.
-import { deadLetters, devWith, type Recipes } from './common.js';
+import { devWith, type Recipes } from './common.js';
 
 const ORDER = '{"order":{"id":7},"error":"timeout"}';
 
@@ -8,11 +8,6 @@ export const COMMANDS: Recipes = {
     blocks: {
       'sns.steps.fifo': {
         before: 'polymq resources create pubsub-topic orders\npolymq resources create sns-topic steps.fifo',
-      },
-      'sqs.ordres': {
-        before: 'polymq send sqs.ordres stray',
-        after: 'polymq peek sqs.orders',
-        prints: 'stray',
       },
     },
   },
@@ -35,30 +30,21 @@ export const COMMANDS: Recipes = {
   },
   'docs/reference/messages.md': {
     setUp: devWith(`connectors: {
-      aws: { queues: [{ name: orders, deadLetter: { queue: orders-dlq, maxReceiveCount: 1 } }, orders-dlq, parked], topics: [orders] },
+      aws: { queues: [orders, orders-dlq, parked], topics: [orders] },
       amqp: { queues: [jobs] },
       kafka: { topics: [{ name: orders, partitions: 3 }] } }`),
     blocks: {
-      '--state in-flight': {
-        before: `${deadLetters(ORDER, 'other')}
-          polymq send sqs.orders held
-          sqs ReceiveMessage '{"QueueUrl": "orders", "VisibilityTimeout": 3600}'`,
-      },
-
       '[SNS envelope': {
         before: `polymq resources create sns-subscription orders -s queue=parked
           polymq send sns.orders "$(printf '{"order":"A-101","total":12}' | gzip | base64)"`,
         run: 'polymq peek sqs.parked | grep -F -f "$FILE"',
       },
       'order.bin': { before: "printf '\\x08\\x07' > order.bin" },
-      '--partition 2': {
-        before:
-          'seq -f refund-%g 41 > refunds\npolymq send kafka.orders --lines --file refunds --property partition=2',
-      },
+
       'saved.jsonl': { before: 'polymq send sqs.orders-dlq saved', after: 'polymq search sqs.orders saved' },
     },
   },
-  'docs/reference/resources.md': {
+  'docs/resources.md': {
     blocks: {
       '$ polymq topology': {
         before: `polymq resources create sns-topic shop
@@ -93,6 +79,15 @@ export const COMMANDS: Recipes = {
       },
       '--problems': {
         before: `polymq send sqs.orders '{"order":{"id":"A-100"}}' --tag correlation-id=req-77`,
+      },
+      '--state in-flight': {
+        before: `polymq resources create sqs-queue orders-dlq
+          polymq send sqs.orders-dlq '${ORDER}' --tag region=eu
+          sqs ReceiveMessage '{"QueueUrl": "orders", "VisibilityTimeout": 3600}'`,
+      },
+      '--partition 2': {
+        before: `polymq resources create kafka-topic orders --set partitions=3
+          seq -f refund-%g 41 | polymq send kafka.orders --lines --property partition=2`,
       },
       'connections list': {
         before: `sqs ReceiveMessage '{"QueueUrl": "eu-audit", "WaitTimeSeconds": 20}' &

@@ -19,17 +19,6 @@ export function devWith(declarations: string): string {
   return `echo '${declarations}' > declared.yaml\npolymq dev --config declared.yaml`;
 }
 
-/** Sends through `sqs.orders` to its dead-letter queue. */
-export const deadLetters = (...bodies: string[]): string =>
-  [
-    ...bodies.map(
-      (body) =>
-        `sqs SendMessage '${JSON.stringify({ QueueUrl: 'orders', MessageBody: body, MessageAttributes: { region: { DataType: 'String', StringValue: 'eu' } } })}'`,
-    ),
-    `sqs ReceiveMessage '{"QueueUrl": "orders", "MaxNumberOfMessages": 10, "VisibilityTimeout": 1}'`,
-    `post test/clock '{"advanceMs": 2000}'`,
-  ].join('\n');
-
 /** Kafka's scripts only start these classes. */
 export const WITH_KAFKA_TOOLS: Step = {
   needs: ['java', '"$CACHE/sdks/kafka"'],

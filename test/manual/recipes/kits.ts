@@ -50,6 +50,11 @@ export const KITS: Recipes = {
         await assert.rejects(send());
         await send();`,
       ),
+      startOutage: withKit(
+        `const send = (id) => sqs.sendMessage({ QueueUrl, MessageBody: JSON.stringify({ id }) });
+        const retry = (id) => send(id).catch(() => retry(id));
+        const placeOrder = (id) => assert.rejects(send(id)).then(() => void retry(id));`,
+      ),
       'test/wait': {
         before:
           'polymq dev --config "$FIXTURES/shop.yaml"\nexport POLYMQ_API=http://localhost:8080\nAWS_ENDPOINT_URL=http://localhost:4566 AWS_REGION=us-east-1 AWS_ACCESS_KEY_ID=a AWS_SECRET_ACCESS_KEY=b node "$FIXTURES/shop.mjs" sqs',
@@ -64,11 +69,6 @@ export const KITS: Recipes = {
       RequestThrottled: withKit(
         '',
         "await assert.rejects(sqs.sendMessage({ QueueUrl, MessageBody: 'a' }), { name: 'RequestThrottled' });",
-      ),
-      startOutage: withKit(
-        `const send = (id) => sqs.sendMessage({ QueueUrl, MessageBody: JSON.stringify({ id }) });
-        const retry = (id) => send(id).catch(() => retry(id));
-        const placeOrder = (id) => assert.rejects(send(id)).then(() => void retry(id));`,
       ),
     },
   },

@@ -74,6 +74,9 @@ export const OPERATION: Recipes = {
       'backup: {': chartValues('kind: CronJob'),
       'restore.claim=': onKubernetes('cluster'),
       '## Monitor': chartValues('kind: PrometheusRule'),
+      'helm install nats': onKubernetes('own-nats'),
+      'nats-0.nats-headless': chartValues('kind: PodDisruptionBudget'),
+      '### Keep users in a Secret': onKubernetes('secured'),
       '## Uninstall': onKubernetes('secured'),
     },
   },
@@ -81,9 +84,6 @@ export const OPERATION: Recipes = {
     setUp: IN_CLONE,
     needs: ['helm'],
     blocks: {
-      'helm install nats': onKubernetes('own-nats'),
-      'nats-0.nats-headless': chartValues('kind: PodDisruptionBudget'),
-      '### Keep users in a Secret': onKubernetes('secured'),
       '### Use the files of `polymq secure`': secured(2),
     },
   },
@@ -116,18 +116,24 @@ export const OPERATION: Recipes = {
       },
     },
   },
-  'docs/reference/cluster-failures.md': {
-    ...WITH_NATS,
+  'docs/troubleshooting.md': {
     blocks: {
+      'sqs.ordres': {
+        before: 'polymq resources create sqs-queue orders\npolymq send sqs.ordres stray',
+        after: 'polymq peek sqs.orders',
+        prints: 'stray',
+      },
       'accept-loss': {
-        before: `STORE_ENGINE=nats ${NATS_URL} polymq serve
+        needs: WITH_NATS.needs,
+        before: `${WITH_NATS.setUp}
+          STORE_ENGINE=nats ${NATS_URL} polymq serve
           stop_server
           ${DELETE_PARTITION_3}
           echo '{ store: { engine: nats }, nats: { url: "nats-1:4222" } }' > polymq.yaml`,
       },
     },
   },
-  'docs/reference/own-nats.md': {
+  'docs/own-nats.md': {
     ...WITH_NATS,
     blocks: {
       '## NATS settings': { count: 2, testedBy: 'test/deploy/files/nats-settings.test.ts' },
@@ -151,7 +157,7 @@ export const OPERATION: Recipes = {
     setUp: '',
     blocks: { CONNECTORS_AWS_WEBHOOK_ALLOW: { after: 'polymq serve --config etc/polymq.yaml' } },
   },
-  'docs/reference/logins.md': {
+  'docs/logins.md': {
     setUp: 'export ADMIN_PASSWORD=admin-password BILLING_PASSWORD=billing-password',
     blocks: {
       SECURITY_CERT_FILENAME: {
@@ -193,7 +199,7 @@ export const OPERATION: Recipes = {
   'docs/reference/kafka-acls.md': {
     blocks: { superUsers: { warns: 'Some ports ask for a login, but these do not' } },
   },
-  'docs/reference/identity-providers.md': {
+  'docs/identity-providers.md': {
     // The provider does not answer, which the page allows for.
     setUp: 'polymq secure etc\n. etc/admin.env',
     blocks: {

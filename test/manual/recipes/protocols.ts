@@ -7,7 +7,7 @@ const REGISTER_ORDER = codeOf('docs/reference/schema-registry.md', 'curl localho
   .split('terminal:\n')[1]!;
 const RABBITMQADMIN = '"$CACHE"/rabbitmq/lib/rabbitmq/plugins/rabbitmq_management-*/priv/www/cli';
 
-const CERTIFICATE = codeOf('docs/reference/service-bus.md', 'openssl req').join('');
+const CERTIFICATE = codeOf('docs/protocols/service-bus-clients.md', 'openssl req').join('');
 
 const WITH_ARCHIVER = devWith(
   'connectors: { mqtt: { sessions: [{ name: archiver, subscriptions: [{ filter: "sensors/#", qos: 1 }] }] } }',
@@ -15,7 +15,7 @@ const WITH_ARCHIVER = devWith(
 
 export const PROTOCOLS: Recipes = {
   'docs/protocols/aws.md': { blocks: { 'awsl() {': { needs: ['aws'] } } },
-  'docs/reference/inspecting-aws.md': {
+  'docs/protocols/inspecting-aws.md': {
     ...WITH_AWSL,
     blocks: { 'one coffee': { prints: '<Body>one coffee' }, 'sms-messages': { prints: 'Your code is 1234' } },
   },
@@ -36,7 +36,7 @@ export const PROTOCOLS: Recipes = {
       ),
     },
   },
-  'docs/reference/triggers.md': {
+  'docs/protocols/triggers.md': {
     setUp: '',
     blocks: {
       'node handler.mjs': {
@@ -51,7 +51,7 @@ export const PROTOCOLS: Recipes = {
       },
     },
   },
-  'docs/reference/other-aws-services.md': {
+  'docs/protocols/other-aws-services.md': {
     needs: ['aws', '"$CACHE/sdks/python-other-services/bin/moto_server"'],
     setUp: `${WITH_AWSL.setUp}\nawslocal() { awsl "$@"; }\n. "$CACHE/sdks/python-other-services/bin/activate"`,
     blocks: {
@@ -63,7 +63,7 @@ export const PROTOCOLS: Recipes = {
       },
     },
   },
-  'docs/reference/namespaces.md': {
+  'docs/protocols/namespaces.md': {
     setUp: 'NAMESPACES_ENABLE=true polymq dev',
     blocks: { 'list-queues': { needs: ['aws'], prints: '111111111111/orders' } },
   },
@@ -71,7 +71,10 @@ export const PROTOCOLS: Recipes = {
     blocks: { 'gcloud pubsub': { needs: ['gcloud'], after: 'polymq resources get pubsub-topic orders' } },
   },
   'docs/reference/service-bus.md': {
-    setUp: 'polymq dev\nexport ADMIN_KEY=admin-key SHOP_KEY=shop-key',
+    setUp: 'export ADMIN_KEY=admin-key SHOP_KEY=shop-key',
+    blocks: { ADMIN_KEY: { warns: 'Some ports ask for a login' } },
+  },
+  'docs/protocols/service-bus-clients.md': {
     blocks: {
       processMessage: {
         within: `BLOCK
@@ -103,7 +106,7 @@ export const PROTOCOLS: Recipes = {
           await_text succeeded worked
           kill -KILL $!`,
       },
-      ADMIN_KEY: { warns: 'Some ports ask for a login' },
+
       'keytool -importcert': {
         needs: ['keytool', '"$CACHE/sdks/service-bus-jms/pom.xml"'],
         before:

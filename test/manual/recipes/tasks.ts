@@ -1,9 +1,20 @@
 // The pages about tasks. The steps check what the text says about each example.
 import type { Step } from '../plan.js';
-import { deadLetters, devWith, WITH_KAFKA_TOOLS, withKit, type Recipes } from './common.js';
+import { devWith, WITH_KAFKA_TOOLS, withKit, type Recipes } from './common.js';
 
 const START_WITH_BLOCK = 'polymq dev --config "$FILE"';
 const lacks = (channel: string, text: string): string => `! polymq search ${channel} ${text}`;
+
+/** Sends through `sqs.orders` to its dead-letter queue. */
+const deadLetters = (...bodies: string[]): string =>
+  [
+    ...bodies.map(
+      (body) =>
+        `sqs SendMessage '${JSON.stringify({ QueueUrl: 'orders', MessageBody: body, MessageAttributes: { region: { DataType: 'String', StringValue: 'eu' } } })}'`,
+    ),
+    `sqs ReceiveMessage '{"QueueUrl": "orders", "MaxNumberOfMessages": 10, "VisibilityTimeout": 1}'`,
+    `post test/clock '{"advanceMs": 2000}'`,
+  ].join('\n');
 
 const SELECTED_DEAD_LETTERS: Step = {
   before: `polymq resources create sqs-queue parked

@@ -55,7 +55,7 @@ export const PUBSUB_POINTS = strictPoints('Pub/Sub', {
   },
   'pubsub-other-project': {
     rule: 'A topic or subscription is not found under the name of another project than its own. The default project matches every project.',
-    otherwise: 'Without [namespaces](reference/namespaces.md), the project in a name is ignored.',
+    otherwise: 'Without [namespaces](protocols/namespaces.md), the project in a name is ignored.',
     source: PUBSUB_PROTO,
   },
   'pubsub-storage-policy': {
