@@ -4,6 +4,7 @@ import { h, onMounted, ref, watch } from 'vue';
 /** A diagram that would have to shrink further scrolls sideways, so that its text stays readable on a phone. */
 const SCALE_MIN = 0.5;
 const NARROW_SEQUENCE = { diagramMarginX: 4, actorMargin: 16, width: 110, mirrorActors: false };
+const NARROW_FLOWCHART = { minNodeWidth: 80, nodeSpacing: 20, padding: 10 };
 let drawn = 0;
 
 export const MermaidDiagram = {
@@ -18,6 +19,7 @@ export const MermaidDiagram = {
         startOnLoad: false,
         theme: isDark.value ? 'dark' : 'neutral',
         sequence: NARROW_SEQUENCE,
+        flowchart: NARROW_FLOWCHART,
       });
       const { svg } = await mermaid.render(`diagram-${drawn++}`, decodeURIComponent(props.source));
       // The reader may have left the page meanwhile.
