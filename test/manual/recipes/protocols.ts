@@ -2,7 +2,7 @@
 import { codeOf } from '../blocks.js';
 import { devWith, WITH_AWSL, WITH_KAFKA_TOOLS, withKit, type Recipes } from './common.js';
 
-const REGISTER_ORDER = codeOf('docs/reference/schema-registry.md', 'curl localhost:8081')
+const REGISTER_ORDER = codeOf('docs/protocols/schema-registry.md', 'curl localhost:8081')
   .join('')
   .split('terminal:\n')[1]!;
 const RABBITMQADMIN = '"$CACHE"/rabbitmq/lib/rabbitmq/plugins/rabbitmq_management-*/priv/www/cli';
@@ -149,7 +149,7 @@ export const PROTOCOLS: Recipes = {
     },
   },
 
-  'docs/reference/shovels.md': { blocks: { 'parameters/shovel': { prints: '"name":"orders"' } } },
+  'docs/cross-protocol.md': { blocks: { 'parameters/shovel': { prints: '"name":"orders"' } } },
   'docs/protocols/mqtt.md': { setUp: WITH_ARCHIVER, blocks: { 'polymq peek': { prints: '21.5' } } },
   'docs/reference/mqtt.md': {
     setUp: WITH_ARCHIVER,
@@ -165,7 +165,7 @@ export const PROTOCOLS: Recipes = {
   },
   'docs/protocols/native.md': { blocks: { 'queue/send': { after: 'polymq peek reports', prints: ' hi\n' } } },
   'docs/protocols/cloudevents.md': { blocks: { 'ce/subscribe': { prints: '"sent":true' } } },
-  'docs/reference/schema-registry.md': {
+  'docs/protocols/schema-registry.md': {
     setUp: '',
     blocks: {
       'curl localhost:8081': { prints: '"id":1' },

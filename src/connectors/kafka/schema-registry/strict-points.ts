@@ -20,6 +20,6 @@ export const REGISTRY_POINTS = strictPoints('Schema registry', {
     level: 'warning',
     rule: 'A reference must not name a version from before a reset if another has taken its place.',
     otherwise: 'It gets that other version.',
-    source: '[The registry in tests](reference/schema-registry.md#in-tests)',
+    source: '[The registry in tests](protocols/schema-registry.md#in-tests)',
   },
 });
