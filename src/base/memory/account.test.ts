@@ -62,6 +62,18 @@ describe('the memory of connections', () => {
     expect(pool.heldBytes).toBe(15 * MIB);
   });
 
+  it('audits many small holders less often, but not once memory is short', async () => {
+    const { connect, pass, actions, pool } = open();
+    const small = Array.from({ length: 1000 }, (_, at) => connect(String(at), 1));
+    await pass(0);
+    for (const { socket } of small.slice(1)) socket.unsentBytes = 0;
+    await pass(POOL_LIMITS.auditMsMax / 2);
+    expect(pool.heldBytes).toBe(1000);
+    connect('stalled', 100 * MIB);
+    await pass(POOL_LIMITS.urgentStalledMs + POOL_LIMITS.auditMs);
+    expect([actions(), pool.heldBytes]).toEqual([['closed stalled'], 1]);
+  });
+
   it('closes nobody while one client reads a message that is larger than the limit', async () => {
     const { connect, pass, actions } = open();
     const { socket } = connect('reader', 128 * MIB);

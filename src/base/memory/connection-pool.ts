@@ -24,6 +24,10 @@ export const POOL_LIMITS = {
   /** An audit follows after this time, or when the estimate has grown by this part. */
   auditMs: 100,
   auditPart: 1 / 16,
+  /** An audit visits every connection that holds something. Below this part, and while nobody waits, the next one waits this long for each. */
+  amplePart: 1 / 8,
+  auditMsPerHolder: 1,
+  auditMsMax: 1_000,
   /** The time for a client that still reads to learn why it is closed. */
   lingerMs: 1_000,
 } as const;
@@ -46,6 +50,7 @@ export class ConnectionPool implements Pool {
   /** What the running reads may return. Most return far less, so it limits only other such reads. */
   #reservedBytes = 0;
   #timer: Timer | undefined;
+  #auditMs: number = POOL_LIMITS.auditMs;
   #isAuditDue = false;
   #auditedAt = 0;
   /** The time by which progress is judged. It leaves out the broker's own delays, in which no client can make any. */
@@ -148,7 +153,7 @@ export class ConnectionPool implements Pool {
 
   #auditLater(): void {
     if (this.#timer !== undefined || this.#isStopped) return;
-    this.#timer = this.#clock.after(POOL_LIMITS.auditMs, () => {
+    this.#timer = this.#clock.after(this.#auditMs, () => {
       this.#timer = undefined;
       this.auditSoon();
     });
@@ -165,13 +170,25 @@ export class ConnectionPool implements Pool {
       holder.audit(this.#attentiveMs);
     }
     if (wasFull || this.heldBytes > this.limitBytes) this.#closeStalled();
+    const visited = this.holders.size;
+    let isCalm = this.heldBytes < this.limitBytes * POOL_LIMITS.amplePart;
     for (const holder of this.holders) {
       holder.resumeAllowed();
+      isCalm &&= !holder.isWaiting;
       if (holder.isWaiting) this.#reportPause(holder);
       else if (holder.bytes === 0) this.holders.delete(holder);
     }
+    this.#setAuditTime(isCalm ? visited * POOL_LIMITS.auditMsPerHolder : 0);
     this.#auditAboveBytes = this.heldBytes + this.limitBytes * POOL_LIMITS.auditPart;
     if (this.holders.size > 0) this.#auditLater();
+  }
+
+  #setAuditTime(wantedMs: number): void {
+    const ms = Math.min(Math.max(wantedMs, POOL_LIMITS.auditMs), POOL_LIMITS.auditMsMax);
+    if (ms === this.#auditMs) return;
+    this.#auditMs = ms;
+    this.#timer?.cancel();
+    this.#timer = undefined;
   }
 
   /** A fast consumer waits for a moment too, which is not worth a report. */

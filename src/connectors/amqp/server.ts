@@ -13,6 +13,7 @@ import { LocalAccess } from './access/local-access.js';
 import { DirectReplies } from './topology/direct-replies.js';
 import type { AmqpConfig } from './config.js';
 import type { AmqpCounters, ConnectionContext, OpenConnection } from './connection/context.js';
+import { FlushQueue } from './connection/flush-queue.js';
 import { PublishScheduler } from './connection/publish-scheduler.js';
 import type { Api } from './management/api.js';
 import { QueueChannelMapping, PREFIX } from './mapping/queue-channel.js';
@@ -178,6 +179,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
       log: context.log.child({ connector: 'amqp' }),
       limits: new Limits(broker, () => this.#occupants()),
       publishScheduler: new PublishScheduler(),
+      flushes: new FlushQueue(),
       counters: this.#counters,
       connections: new Map<number, OpenConnection>(),
       stopReason: () =>

@@ -63,6 +63,12 @@ describe('while the journal is behind', () => {
     expect(push(500_000)).toBe(false);
   });
 
+  it('a flood of small reads waits too', async () => {
+    const { socket } = await open();
+    for (let i = 0; i < 1000; i++) socket.emit('data', LARGE.subarray(0, 100));
+    expect(inputOf(socket).reasons).toEqual(['bulk-input']);
+  });
+
   it("a socket keeps its order when Node's HTTP server takes it over", async () => {
     const { client, socket } = await open();
     const head = Buffer.from(`PUT / HTTP/1.1\r\nhost: a\r\ncontent-length: ${2 * LARGE.length}\r\n\r\n`);

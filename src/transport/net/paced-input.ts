@@ -10,6 +10,8 @@ const EARNED_BURST_BYTES_MAX = 1024 * 1024;
 const BYTES_PER_MS = 1024;
 /** What a connection may send after it has waited. */
 const GRANT_BYTES = 256 * 1024;
+/** Smaller reads are added up to this size first, because looking at the clock costs more than such a read. */
+const COUNTED_BYTES_MIN = 8 * 1024;
 
 /** Pauses a socket until its turn after a read that counts as bulk input. */
 export function paceInput(socket: Socket, bulk: BulkInput): void {
@@ -18,6 +20,7 @@ export function paceInput(socket: Socket, bulk: BulkInput): void {
   let freeBytes = BURST_BYTES;
   let grantedBytes = 0;
   let readAt = 0;
+  let uncountedBytes = 0;
 
   const mayGoOn = (bytes: number): boolean => {
     if (bytes <= grantedBytes) {
@@ -37,7 +40,11 @@ export function paceInput(socket: Socket, bulk: BulkInput): void {
   };
 
   // Unlike `on`, this does not start the flow.
-  socket.prependListener('data', ({ length }: Buffer) => {
+  socket.prependListener('data', (chunk: Buffer) => {
+    uncountedBytes += chunk.length;
+    if (uncountedBytes < COUNTED_BYTES_MIN) return;
+    const length = uncountedBytes;
+    uncountedBytes = 0;
     if (input.has('bulk-input') || mayGoOn(length)) return;
     input.set('bulk-input', true);
     bulk.wait(`${socket.remoteAddress ?? ''} ${socket.localPort ?? 0}`, () => {

@@ -79,7 +79,11 @@ export class SlicedInput {
     if (this.#last !== undefined) this.end(this.#last);
   }
 
-  async #wait(): Promise<void> {
+  #wait(): Promise<void> {
+    return this.#pause === undefined ? this.slice.next() : this.#waitAfterPause();
+  }
+
+  async #waitAfterPause(): Promise<void> {
     await this.#pause;
     this.#pause = undefined;
     await this.slice.next();

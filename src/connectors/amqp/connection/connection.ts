@@ -92,7 +92,7 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     this.context = context;
     this.connectionId = context.nextConnectionId();
     this.#loginDeadline = loginDeadline;
-    this.out = new Outbound(socket);
+    this.out = new Outbound(socket, context.flushes);
     this.input = inputOf(socket);
     this.#frames = new SlicedInput(this.input, (chunk) => this.#parse(chunk));
     this.#socket = socket;

@@ -4,6 +4,7 @@ import type { Faults } from '../../../core/faults/faults.js';
 import type { TlsSource } from '../../../transport/net/tls-gate.js';
 import type { ReplyError } from '../wire/reply.js';
 import type { ConnectionInfo } from './connection-info.js';
+import type { FlushQueue } from './flush-queue.js';
 import type { PublishScheduler } from './publish-scheduler.js';
 import type { StrictMode } from '../../../core/strict/strict-mode.js';
 import type { SessionServices } from '../channel/host.js';
@@ -28,6 +29,7 @@ export interface ConnectionContext extends SessionServices {
   /** The origins in `BROWSER_ALLOWED_ORIGINS`, if any. */
   readonly browserOrigins?: string | undefined;
   readonly publishScheduler: PublishScheduler;
+  readonly flushes: FlushQueue;
   /** Counters of the connector; connections add to them when they end. */
   readonly counters: AmqpCounters;
   /** The open connections, by id. */

@@ -2,6 +2,7 @@ import type { Duplex } from 'node:stream';
 import type { Consumer } from '../channel/consuming/consumer.js';
 import { AMQP_LIMITS } from '../config.js';
 import { FrameWriter } from '../wire/frame-writer.js';
+import type { FlushQueue } from './flush-queue.js';
 import { writeOutput } from '../../../transport/net/socket-memory.js';
 
 /**
@@ -11,13 +12,15 @@ import { writeOutput } from '../../../transport/net/socket-memory.js';
 export class Outbound {
   readonly writer = new FrameWriter();
   readonly #socket: Duplex;
+  readonly #flushes: FlushQueue;
   /** Set after connection.close, which no other frame may follow. */
   isMuted = false;
   #scheduled = false;
   /** Consumers that need new credit, because they acknowledged or their deliveries were written. */
   #due: Consumer[] = [];
 
-  constructor(socket: Duplex) {
+  constructor(socket: Duplex, flushes: FlushQueue) {
+    this.#flushes = flushes;
     this.#socket = socket;
     socket.on('drain', () => this.#giveCredit());
   }
@@ -34,13 +37,13 @@ export class Outbound {
   flushSoon(): void {
     if (this.#scheduled) return;
     this.#scheduled = true;
-    setImmediate(this.#flushScheduled);
+    this.#flushes.add(this);
   }
 
-  readonly #flushScheduled = (): void => {
+  flushAsScheduled(): void {
     this.#scheduled = false;
-    this.flush();
-  };
+    if (this.writer.pendingBytes > 0 || this.#due.length > 0) this.flush();
+  }
 
   /** Writes the buffered frames now. */
   flush(): void {

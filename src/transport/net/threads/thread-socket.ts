@@ -85,7 +85,10 @@ export class ThreadSocket extends Duplex {
   onData(chunk: Buffer): void {
     this.bytesRead += chunk.length;
     this.#uncreditedBytes += chunk.length;
-    if (this.push(chunk)) this._read();
+    // `push` would emit the chunk too, but would also schedule a read for the next tick.
+    if (this.readableFlowing === true && this.readableLength === 0) this.emit('data', chunk);
+    else if (!this.push(chunk)) return;
+    this._read();
   }
 
   onEnded(): void {
