@@ -1,9 +1,9 @@
-// Derives the NATS settings in docs/own-nats.md from the configuration that `polymq cluster init` writes.
+// Derives the NATS settings in docs/reference/own-nats.md from the configuration that `polymq cluster init` writes.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { natsConfig } from '../src/app/cli/cluster-init/nats-config.js';
 
-export const NATS_GUIDE_FILE = join(import.meta.dirname, '../docs/own-nats.md');
+export const NATS_GUIDE_FILE = join(import.meta.dirname, '../docs/reference/own-nats.md');
 
 const WRITTEN = natsConfig('host', ['host'], {
   authority: { certificate: '', key: '' },

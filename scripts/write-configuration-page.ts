@@ -1,4 +1,4 @@
-// `npm run generate -- settings`: writes docs/settings.md, docs/strict-mode.md, the list of KubeMQ's variables, the test kit's types, the NATS settings in docs/own-nats.md and the Helm chart's copies of other files. Tests say when they are out of date.
+// `npm run generate -- settings`: writes docs/settings.md, docs/strict-mode.md, the list of KubeMQ's variables, the test kit's types, the NATS settings in docs/reference/own-nats.md and the Helm chart's copies of other files. Tests say when they are out of date.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatted } from './formatted.js';

@@ -31,7 +31,7 @@ cluster:
   # A later change of the replicas leaves the partitions as they are.
   replicas: 3
   nats:
-    # Your own servers, separated by commas: NATS 2.12 or later with the settings in docs/own-nats.md. Default: the chart runs three.
+    # Your own servers, separated by commas: NATS 2.12 or later with the settings in docs/reference/own-nats.md. Default: the chart runs three.
     url: ''
     # A Secret with a credentials file for your own servers, under the key nats.creds. For a password or a token, use existingSecrets.
     credentialsSecret: ''

@@ -79,6 +79,6 @@ function describe(operation: string, subject: string): string {
 }
 
 function denial(denied: readonly string[]): BrokerError {
-  const why = `The NATS user is not allowed to ${denied.join(', ')}. Give it the permissions listed in docs/own-nats.md`;
+  const why = `The NATS user is not allowed to ${denied.join(', ')}. Give it the permissions listed in docs/reference/own-nats.md`;
   return new BrokerError('precondition', why);
 }

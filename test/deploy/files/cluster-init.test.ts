@@ -239,7 +239,7 @@ describe('the NATS settings of cluster init', () => {
   }
 
   it('are those of the manual', () => {
-    const guide = /```conf\n(.*?)```/s.exec(read(deploy, '../docs/own-nats.md'))![1]!;
+    const guide = /```conf\n(.*?)```/s.exec(read(deploy, '../docs/reference/own-nats.md'))![1]!;
     const written = settingsOf(read(first, 'nats.conf')).filter((line) => !line.startsWith('system_account'));
     expect(settingsOf(guide.replaceAll('"$SYS"', 'SYS'))).toEqual(written);
   });

@@ -1,4 +1,4 @@
-// The NATS settings of docs/own-nats.md, on real servers.
+// The NATS settings of docs/reference/own-nats.md, on real servers.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { jetstreamManager, type JetStreamManager } from '@nats-io/jetstream';

@@ -133,7 +133,7 @@ export const OPERATION: Recipes = {
       },
     },
   },
-  'docs/own-nats.md': {
+  'docs/reference/own-nats.md': {
     ...WITH_NATS,
     blocks: {
       '## NATS settings': { count: 2, testedBy: 'test/deploy/files/nats-settings.test.ts' },

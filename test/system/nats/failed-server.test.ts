@@ -1,4 +1,4 @@
-// One of three real NATS servers is damaged or silent, and the node has only the permissions of docs/own-nats.md.
+// One of three real NATS servers is damaged or silent, and the node has only the permissions of docs/reference/own-nats.md.
 import { readFileSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { jetstreamManager } from '@nats-io/jetstream';
@@ -11,7 +11,7 @@ import { journalNames, openNatsStream } from '../../../src/journal/jetstream/ind
 import { readRange } from '../../../src/journal/jetstream/range.js';
 import { natsIsAtLeast, natsMissing, startNats } from '../../support/cluster/nats-server.js';
 
-const manual = readFileSync(join(import.meta.dirname, '../../../docs/own-nats.md'), 'utf8');
+const manual = readFileSync(join(import.meta.dirname, '../../../docs/reference/own-nats.md'), 'utf8');
 const PERMISSIONS = /^permissions \{$[^]*?^\}$/m.exec(manual)?.[0] ?? 'the manual has no permissions block';
 const CONFIG = `accounts { APP { jetstream: enabled, users: [
 { user: admin, password: secret }

@@ -1,4 +1,4 @@
-// The permissions block of docs/own-nats.md is enough, and a node without one of them is refused at start.
+// The permissions block of docs/reference/own-nats.md is enough, and a node without one of them is refused at start.
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import {
   type NatsServers,
 } from '../../support/cluster/nats-server.js';
 
-const manual = readFileSync(join(import.meta.dirname, '../../../docs/own-nats.md'), 'utf8');
+const manual = readFileSync(join(import.meta.dirname, '../../../docs/reference/own-nats.md'), 'utf8');
 const DOCUMENTED = /^permissions \{$[^]*?^\}$/m.exec(manual)?.[0] ?? 'the manual has no permissions block';
 const PASSWORD = 'secret';
 const ADMIN = { user: 'admin', pass: PASSWORD };
