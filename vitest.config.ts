@@ -67,8 +67,9 @@ const LONG = [
   'system/kits/kits',
   'rights/rights',
   'crash/ledgers/ledgers',
-  'compare/kafka/kafka',
-  'compare/amqp/amqp',
+  'compare/kafka/reference',
+  'compare/amqp/reference',
+  'explorer/variations/variations',
   'compare/mqtt/mqtt',
   'crash/kill',
   'system/isolation',
@@ -79,6 +80,7 @@ const LONG = [
   'deploy/install/package',
   'deploy/files/image-build',
   'system/other-languages/amqp/migration/migration',
+  'system/other-languages/amqp/migration/safeguards',
   'system/other-languages/amqp/clients',
   'system/other-languages/kafka/clients',
 ].map((name) => `test/${name}.test.ts`);
@@ -147,7 +149,7 @@ export default defineConfig({
         exclude: [CORE_RULES, ...HEAVY],
         isolate: false,
       },
-      { name: 'system:explorer', ...real, include: ['test/explorer/**/*.test.ts'] },
+      { name: 'system:explorer', ...real, include: ['test/explorer/**/*.test.ts'], exclude: HEAVY },
       { name: 'system:compare', ...real, include: ['test/compare/**/*.test.ts'], exclude: HEAVY },
       {
         name: 'system:disk',

@@ -83,10 +83,10 @@ export const SHORT_RUN = [
 export const SAMPLE_RUN = [
   ...files('clients/cross-protocol', ['resources']),
   ...files('clients/aws', ['sns-fifo', 'sqs-sdk']),
-  ...files('clients/gcp', ['exactly-once', 'streaming-pull']),
+  ...files('clients/gcp', ['exactly-once']),
   ...files('clients/kafka', ['records']),
   ...files('clients/mqtt', ['exchange']),
-  ...files('clients/native', ['events-store', 'queues']),
+  ...files('clients/native', ['queues']),
   ...files('clients/service-bus', ['messaging']),
   ...files('clients/security', ['users']),
 ];

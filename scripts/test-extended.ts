@@ -10,7 +10,7 @@ import { formatCounts, parseCounts, report, sum, type Counts } from './counts.js
 import { buildForTests, runVitest } from './vitest.js';
 
 /** How a test takes its size from POLYMQ_TEST_SCALE, itself or through a helper. */
-const SCALES = /\b(scaled|sampled|simulationOfSeeds)\(|\bSCALE >= 1|\/budget\.js'/;
+const SCALES = /\b(scaled|sampled|thinned|simulationOfSeeds)\(|\bSCALE >= 1|\/budget\.js'/;
 /** These have no real clients or processes, and need only one core. */
 const SIMULATED = /^(src|test.(property|simulation))\b/;
 const SCALE = { POLYMQ_TEST_SCALE: process.env['POLYMQ_TEST_SCALE'] ?? '1' };

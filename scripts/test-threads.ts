@@ -6,7 +6,6 @@ import { buildForTests, runVitest } from './vitest.js';
 const SHORT = [
   'connector-rules/drivers',
   'clients/cross-protocol/memory-account',
-  'clients/amqp/stop-in-phases',
   'clients/security/tls-listeners',
   'cluster-faults/lease-ends/write-buffer',
   'process/lifecycle/drain',

@@ -16,34 +16,45 @@ const LANES = 4;
 /** Fewer scripts might give a variation nothing to work on. */
 const VARIED_SCRIPTS_MIN = 6;
 
-/** Declares a protocol's tests for CI. `full` has the numbers of scripts at scale 1. */
-export function testFixedSeeds(
+interface Options {
+  readonly lanes?: number;
+  readonly variations?: Suite['variations'];
+}
+
+async function compare(
+  comparison: Comparison,
+  count: number,
+  { lanes = LANES, variations }: Options,
+): Promise<void> {
+  const reports: string[] = [];
+  const onFailure = (failure: Failure): boolean => reports.push(comparison.format(failure)) === 0;
+  const scripts = [...seededScripts(comparison, seedOr(1), count)].map((script) =>
+    // With all variations at once, the scripts share one broker.
+    variations ? { ...script, variations: chooseVariations(script.seed, variations) } : script,
+  );
+  const { passed } = await search(comparison, scripts.values(), { lanes, onFailure });
+  expect(reports.join('\n\n')).toBe('');
+  expect(passed).toBe(count);
+}
+
+/** Declares a protocol's tests against the real broker. `full` has the numbers of scripts at scale 1. */
+export function testAgainstReference(
   protocol: Protocol,
   suite: Suite,
   plants: readonly Plant[],
-  full: Record<'single' | 'cluster' | 'varied', number> & { lanes?: number },
+  full: { single: number; varied: number; lanes?: number },
 ): void {
-  async function compare(comparison: Comparison, count: number, isVaried = false): Promise<void> {
-    const reports: string[] = [];
-    const onFailure = (failure: Failure): boolean => reports.push(comparison.format(failure)) === 0;
-    const scripts = [...seededScripts(comparison, seedOr(1), count)].map((script) =>
-      // With all variations at once, the scripts share one broker.
-      isVaried ? { ...script, variations: chooseVariations(script.seed, suite.variations) } : script,
-    );
-    const { passed } = await search(comparison, scripts.values(), { lanes: full.lanes ?? LANES, onFailure });
-    expect(reports.join('\n\n')).toBe('');
-    expect(passed).toBe(count);
-  }
-
-  describe(`the comparison of ${protocol}`, { timeout: scaledTimeout(TIMEOUT_MS) }, () => {
-    describe.skipIf(suite.missing)(`with ${suite.referenceName}`, () => {
+  describe.skipIf(suite.missing)(
+    `the comparison of ${protocol} with ${suite.referenceName}`,
+    { timeout: scaledTimeout(TIMEOUT_MS) },
+    () => {
       const comparison = new Comparison(protocol, withTampering(suite), false);
       beforeAll(() => comparison.start(), scaledTimeout(TIMEOUT_MS));
       afterAll(() => comparison.close(), scaledTimeout(TIMEOUT_MS));
 
       // The planted scripts mostly wait, so they run beside the others.
       it.concurrent('finds no loss, no repeat and no unlisted difference', () =>
-        compare(comparison, scaled(full.single)));
+        compare(comparison, scaled(full.single), full));
 
       it.concurrent.for(plants)('finds $finds, planted in $entry', async (plant, { expect }) => {
         const script = { protocol, seed: 0, isCluster: false, steps: plant.steps };
@@ -58,19 +69,31 @@ export function testFixedSeeds(
       });
 
       it('finds the same under the variations, all of which take effect', async () => {
-        await compare(comparison, Math.max(VARIED_SCRIPTS_MIN, scaled(full.varied)), true);
+        await compare(comparison, Math.max(VARIED_SCRIPTS_MIN, scaled(full.varied)), {
+          ...full,
+          variations: suite.variations,
+        });
         await comparison.close();
         expect(suite.variations.filter((one) => comparison.effects.countOf(one) === 0)).toEqual([]);
       });
-    });
+    },
+  );
+}
 
+/** Declares a protocol's tests that need no other broker. `full` has the number of scripts at scale 1. */
+export function testWithoutReference(
+  protocol: Protocol,
+  suite: Suite,
+  full: { cluster: number; lanes?: number },
+): void {
+  describe(`the comparison of ${protocol}`, { timeout: scaledTimeout(TIMEOUT_MS) }, () => {
     it.skipIf(clusterMissing)(
       'finds no loss, no repeat and no unlisted difference in a cluster',
       async () => {
         const comparison = new Comparison(protocol, suite, true);
         onTestFinished(() => comparison.close());
         await comparison.start();
-        await compare(comparison, scaled(full.cluster));
+        await compare(comparison, scaled(full.cluster), full);
       },
     );
 

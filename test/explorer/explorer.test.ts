@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { natsMissing } from '../support/cluster/nats-server.js';
 import { formatScript } from '../support/harness/scripts.js';
-import { sampled, scaled, seedOr } from '../support/harness/switches.js';
+import { sampled, SCALE, scaled, seedOr } from '../support/harness/switches.js';
 import { nativeClient } from './clients/native.js';
 import { Explorer, formatFailure } from './explorer.js';
 import { DEAD_LETTER_WAYS, EXCHANGE_WAYS, PUBLISH_WAYS } from './race-script.js';
@@ -37,12 +37,12 @@ function testSeeds(explorer: Explorer, first: number, count: number): void {
   });
 }
 
-describe('one node', () => testSeeds(useExplorer(false), 0, sampled(240)));
+describe('one node', () => testSeeds(useExplorer(false), 0, SCALE >= 1 ? scaled(240) : sampled(120)));
 
 // Seeds from 24 on have the MQTT bridge, and those before have AMQP's queues spread.
 describe.skipIf(natsMissing)('a cluster', () => {
   const explorer = useExplorer(true);
-  testSeeds(explorer, 22, scaled(15));
+  testSeeds(explorer, 22, SCALE >= 1 ? scaled(15) : 1);
 
   it("keeps a relay's messages when a node stops that forwards its two protocols", async () => {
     const traffic = (['amqp10', 'stomp'] as const).map(

@@ -2,17 +2,20 @@
 import { afterAll, expect, it } from 'vitest';
 import { Explorer, formatFailure } from './explorer.js';
 import { hasShape } from './generate/compose.js';
+import { thinned } from '../support/harness/switches.js';
 
 const explorer = new Explorer();
 afterAll(() => explorer.close());
 
-it.each([
+const SHAPES = [
   'shareGroups limits',
   'shareGroups locks killed',
   'versions 4.3',
   'quotas deadLetters',
   'quotas moves',
-])(
+];
+
+it.each(thinned(SHAPES, 3, 1))(
   'keeps every message of the shape %s',
   async (shape) => {
     let seed = 0;

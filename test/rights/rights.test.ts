@@ -6,10 +6,11 @@ import { ADMIN_API } from './samples/admin-api.js';
 import { Scene } from './scene.js';
 import { startSharedBroker, type SharedBroker } from './teams.js';
 import { Trial } from './trial.js';
-import { SCALE } from '../support/harness/switches.js';
+import { thinned } from '../support/harness/switches.js';
 
-/** Below the scale 1, only some samples are tried from a denied host. */
-const DENIED_STEP = SCALE < 1 ? 4 : 1;
+/** CI tries every third sample, and fewer from a denied host. */
+const STEP = 3;
+const DENIED_STEP = 8;
 
 for (const protocol of PROTOCOLS) {
   describe(protocol.name, () => {
@@ -41,7 +42,7 @@ for (const protocol of PROTOCOLS) {
         expect(kinds.map(({ kind }) => kind).filter((kind) => !sampled.includes(kind))).toEqual([]);
       });
 
-    for (const sample of protocol.samples) {
+    for (const sample of thinned(protocol.samples, STEP)) {
       it(`${sample.request.operation} needs ${sample.needs || 'no right'}`, async () => {
         const problems = await new Trial(broker, protocol, sample).run();
         if (problems.length > 0) expect.fail(problems.join('\n'));
@@ -49,7 +50,7 @@ for (const protocol of PROTOCOLS) {
     }
 
     const deniable = protocol.samples.filter((one) => Trial.canBeDenied(one));
-    for (const sample of deniable.filter((_, i) => i % DENIED_STEP === 0)) {
+    for (const sample of thinned(deniable, DENIED_STEP)) {
       it(`${sample.request.operation} with ${sample.needs} is refused at a denied host`, async () => {
         const problems = await new Trial(broker, protocol, sample).runWithDeniedHosts();
         if (problems.length > 0) expect.fail(problems.join('\n'));

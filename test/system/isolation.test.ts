@@ -3,7 +3,7 @@ import { caseName } from '../../bench/isolation/case.js';
 import { CASES } from '../../bench/isolation/cases/index.js';
 import { measure, missedLimits } from '../../bench/isolation/measure.js';
 import { Stage } from '../../bench/isolation/stage.js';
-import { SCALE } from '../support/harness/switches.js';
+import { SCALE, thinned } from '../support/harness/switches.js';
 
 /** The mix of all hoarders takes as long as the other cases together, so only the extended suite runs it. */
 const CHOSEN = CASES.filter(
@@ -18,7 +18,7 @@ describe('a bystander on every protocol sees no error, and counted memory is bou
   });
   afterAll(() => stage.stop());
 
-  it.each(CHOSEN.map((each) => [caseName(each), each] as const))('%s', async (_name, each) => {
+  it.each(thinned(CHOSEN, 3).map((each) => [caseName(each), each] as const))('%s', async (_name, each) => {
     expect(missedLimits(await measure(stage, each), true)).toEqual([]);
   });
 });

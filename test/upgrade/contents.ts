@@ -125,6 +125,8 @@ export const STORES: readonly ReleasedStore[] = [
 
 export const RELEASES = STORES.map(({ name }) => name).filter((name) => !name.includes('/'));
 
+export const isOfNewestRelease = ({ name }: ReleasedStore): boolean => name.startsWith(RELEASES.at(-1)!);
+
 export const AUTHENTICATION = { enable: true, users: [ADMIN] };
 
 /** A running clock that starts at the time of the recording, so that the stored messages have not expired. */

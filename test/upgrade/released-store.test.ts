@@ -7,8 +7,15 @@ import { SystemIds } from '../../src/base/ids.js';
 import { silentLog } from '../../src/base/log.js';
 import { verifyStore } from '../../src/journal/disk/index.js';
 import { temporaryFolder } from '../support/harness/folder.js';
+import { SCALE } from '../support/harness/switches.js';
 import { unpackFolder } from './archive.js';
-import { clockOfRecording, releasedStoreOptions, STORES, testReleasedContents } from './contents.js';
+import {
+  clockOfRecording,
+  isOfNewestRelease,
+  releasedStoreOptions,
+  STORES,
+  testReleasedContents,
+} from './contents.js';
 
 const FIXTURES = STORES.filter(({ isCluster }) => !isCluster).flatMap((release) =>
   ['killed-store', 'stopped-store', 'export', ...(release.hasBackup ? ['backup'] : [])].map((fixture) => ({
@@ -16,8 +23,12 @@ const FIXTURES = STORES.filter(({ isCluster }) => !isCluster).flatMap((release) 
     fixture,
   })),
 );
+/** Of the older releases, CI opens only the stores of killed brokers. */
+const CHOSEN = FIXTURES.filter(
+  ({ release, fixture }) => SCALE >= 1 || isOfNewestRelease(release) || fixture === 'killed-store',
+);
 
-describe.each(FIXTURES)('the $fixture of release $release.name', ({ release, fixture }) => {
+describe.each(CHOSEN)('the $fixture of release $release.name', ({ release, fixture }) => {
   const folder = temporaryFolder();
   const store = { path: join(folder.path, 'store') };
   let start: () => Promise<RunningBroker>;

@@ -6,15 +6,12 @@ import { runClusterFaults } from './schedule.js';
 
 const missing = hostsMissing();
 /** Faults of processes, links, hosts and disks. */
-const SAMPLE: readonly Fault[] = [
-  'slow-network+kill-owner',
-  'silence-owner-host',
-  'freeze-owner',
-  'power-cut-all',
-];
+const SAMPLE: readonly Fault[] = ['slow-network+kill-owner', 'power-cut-all'];
 /** A larger scale adds the others. `npm run fault -- cluster` runs all faults and pairs. */
 const FAULTS: readonly Fault[] = [
   ...SAMPLE,
+  'silence-owner-host',
+  'freeze-owner',
   'stop-owner+part-owner-from-nats-leader',
   'mute-owner',
   'cut-owner',

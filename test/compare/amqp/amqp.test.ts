@@ -1,5 +1,4 @@
-import { testFixedSeeds } from '../fixed-seeds.js';
-import { PLANTS } from './plants.js';
+import { testWithoutReference } from '../fixed-seeds.js';
 import { suite } from './suite.js';
 
-testFixedSeeds('amqp', suite, PLANTS, { single: 150, cluster: 60, varied: 30 });
+testWithoutReference('amqp', suite, { cluster: 60 });

@@ -22,14 +22,14 @@ const SAMPLE: Record<string, Case> = {
     faults: KILLS,
     copies: { backup: 'single', export: 'single' },
   },
+};
+
+const EXTENDED: Record<string, Case> = {
   'in a cluster whose nodes are killed and frozen, and in its backup': {
     shape: 4,
     faults: FAILOVERS,
     copies: { backup: 'single' },
   },
-};
-
-const EXTENDED: Record<string, Case> = {
   'in a cluster made from the export of one node': { shape: 'single', faults: KILLS, copies: { export: 4 } },
   'in a cluster whose leader is frozen too, and on one node made from its export': {
     shape: 4,

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { allowInternalErrors } from '../../support/harness/internal-errors.js';
 import { BUGS } from './bugs.js';
 import { PartitionedWorld } from './world.js';
+import { thinned } from '../../support/harness/switches.js';
 
 /** A planted bug must show within this many seeds. The rarest shows in one of ten. */
 const SEEDS_OF_A_BUG = 200;
@@ -42,7 +43,7 @@ describe('the simulation of a cluster with several partitions', () => {
     }
   });
 
-  it.each(Object.entries(BUGS))('finds a planted bug: %s', async (bug, plant) => {
+  it.each(thinned(Object.entries(BUGS), 4))('finds a planted bug: %s', async (bug, plant) => {
     const undo = plant();
     const { seed, error } = await firstFailure().finally(undo);
     expect(error).toHaveProperty('name', 'Violation');

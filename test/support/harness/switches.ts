@@ -28,6 +28,11 @@ export function sampled(full: number): number {
   return scaled(SCALE < 1 ? full / 2 : full);
 }
 
+/** All cases from scale 1, and every `step`th one below it. The rows of a matrix pass their index as `row`, so that each takes other cases. */
+export function thinned<T>(cases: readonly T[], step: number, row = 0): readonly T[] {
+  return SCALE >= 1 ? cases : cases.filter((_, i) => i % step === row % step);
+}
+
 /** A time limit that grows with a scale above 1. */
 export function scaledTimeout(ms: number): number {
   return ms * Math.max(1, SCALE);

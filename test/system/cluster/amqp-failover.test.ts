@@ -17,6 +17,7 @@ import {
 } from '../../support/cluster/amqp-nodes.js';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
 import type { ClusterStatus } from '../../../src/ops/cluster-status.js';
+import { thinned } from '../../support/harness/switches.js';
 
 /** A job that is requeued once is dead-lettered. */
 const RUNS_ONCE = {
@@ -51,11 +52,13 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
   });
   afterEach(() => nodes.stop());
 
-  it.each([
+  const ENDS = [
     ["the controller's leader is killed", 0, 'SIGKILL'],
     ["a queue's leader is killed", 1, 'SIGKILL'],
     ["the controller's leader stops", 0, 'SIGTERM'],
-  ] as const)('keeps the clients of another node when %s', async (_, index, signal) => {
+  ] as const;
+
+  it.each(thinned(ENDS, 3, 1))('keeps the clients of another node when %s', async (_, index, signal) => {
     const all = await nodes.startThree({ NATS_LEASE_MS: '4000' });
     const victim = all[index];
     const healthy = all[2];
@@ -138,7 +141,7 @@ describe.skipIf(natsMissing !== undefined)('AMQP in a cluster', () => {
     expect([sender.closed, reader.closed]).toEqual([undefined, undefined]);
   });
 
-  it.each(['4', '1'])(
+  it.each(thinned(['4', '1'], 2))(
     "does not count what a stopping node's own clients hold towards a delivery limit, with %s partitions",
     async (NATS_PARTITIONS) => {
       const stopping = await nodes.start({ NATS_PARTITIONS });

@@ -172,7 +172,7 @@ describe.skipIf(natsMissing !== undefined)('a bad configuration', PATIENTLY, () 
     sampleOf(cases, count, SEED).map((one, i) => ({ ...one, partitions: (i + SEED) % 2 === 0 ? 1 : 3 }));
 
   const bad = BAD.filter(({ values }) => isWellFormed(values));
-  it.each(withLayouts(bad, SCALE >= 1 ? bad.length : sampled(40)))(
+  it.each(withLayouts(bad, SCALE >= 1 ? bad.length : sampled(20)))(
     `stops only the nodes that have it (seed ${SEED}): $title, $partitions partition(s)`,
     async ({ values, partitions }) => {
       const cluster = newCluster(partitions);

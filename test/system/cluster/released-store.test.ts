@@ -5,12 +5,22 @@ import { KEYED_KINDS } from '../../../src/connectors/kafka/partitioned/records.j
 import { featuresInUse, formatFor } from '../../../src/core/ports/store-features.js';
 import { ROUTE_KIND, type RouteRecord } from '../../../src/ops/routes/records.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
+import { SCALE } from '../../support/harness/switches.js';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 import { readGolden, unpackFolder } from '../../upgrade/archive.js';
-import { NATS_LAYOUT, releasedStoreOptions, STORES, testReleasedContents } from '../../upgrade/contents.js';
+import {
+  isOfNewestRelease,
+  NATS_LAYOUT,
+  releasedStoreOptions,
+  STORES,
+  testReleasedContents,
+} from '../../upgrade/contents.js';
 import { clusterSurface, missingFrom } from '../../upgrade/surface.js';
 
-describe.skipIf(natsMissing !== undefined).each(STORES)(
+/** CI opens the streams of the oldest and the newest release. */
+const CHOSEN = STORES.filter((store, i) => SCALE >= 1 || i === 0 || isOfNewestRelease(store));
+
+describe.skipIf(natsMissing !== undefined).each(CHOSEN)(
   'the JetStream streams of release $name',
   (release) => {
     const folder = temporaryFolder();

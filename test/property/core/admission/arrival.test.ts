@@ -5,6 +5,7 @@ import type { QueueSettings, SendResult } from '../../../../src/core/queue-types
 import { message } from '../../../support/core/peer-brokers.js';
 import { BODY, LAYOUTS, Scene, TARGET, type Content, type Layout } from './scene.js';
 import { ALL_WAYS, WAYS, type Part, type Way } from './ways.js';
+import { thinned } from '../../../support/harness/switches.js';
 
 const DELAY_MS = 5000;
 const STRICT = { lowest: 0, normal: 4, highest: 31 };
@@ -114,19 +115,22 @@ describe.each(WITHOUT_VARIANTS)('$name', (way) => {
     .flat()
     .filter(({ durable }) => durable !== false || way.formName !== 'seek');
 
-  it.each(targets)('arrives as a plain send does in a queue with %j', async (target) => {
-    for (const i of contentsAt(0).keys()) {
-      const key = JSON.stringify([target, i, way.carries]);
-      if (!references.has(key))
-        references.set(
-          key,
-          arrive(PLAIN, 'one node', target, (now) => carried(contentsAt(now)[i]!, way.carries)),
-        );
-      const expected = await references.get(key);
-      for (const layout of way.layouts ?? LAYOUTS)
-        expect
-          .soft(await arrive(way, layout, target, (now) => contentsAt(now)[i]!), `${layout}, message ${i}`)
-          .toEqual(expected);
-    }
-  });
+  it.each(thinned(targets, 4, WITHOUT_VARIANTS.indexOf(way)))(
+    'arrives as a plain send does in a queue with %j',
+    async (target) => {
+      for (const i of contentsAt(0).keys()) {
+        const key = JSON.stringify([target, i, way.carries]);
+        if (!references.has(key))
+          references.set(
+            key,
+            arrive(PLAIN, 'one node', target, (now) => carried(contentsAt(now)[i]!, way.carries)),
+          );
+        const expected = await references.get(key);
+        for (const layout of way.layouts ?? LAYOUTS)
+          expect
+            .soft(await arrive(way, layout, target, (now) => contentsAt(now)[i]!), `${layout}, message ${i}`)
+            .toEqual(expected);
+      }
+    },
+  );
 });

@@ -5,6 +5,7 @@ import { amended, AMENDMENTS, FORMS, type Check } from '../../../../src/core/que
 import { REFUSALS, type Outcome, type Refusal } from './refusals.js';
 import { BODY, LAYOUTS, OVERFLOW, Scene, SOURCE, SOURCE_PARTITION, TARGET, type Layout } from './scene.js';
 import { ALL_WAYS, WAYS, type NamedWay } from './ways.js';
+import { thinned } from '../../../support/harness/switches.js';
 
 /** Longer than the pauses between the retries of an outbox, a dead letter or a failed write. */
 const SETTLING_MS = 2500;
@@ -130,7 +131,7 @@ describe.each(ALL_WAYS)('$name', (way) => {
     for (const layout of layouts) await run(way, layout, {}, expectedOf(way, 'stored'));
   });
 
-  for (const { check, name, refusal } of CASES) {
+  for (const { check, name, refusal } of thinned(CASES, 4, ALL_WAYS.indexOf(way))) {
     const concerned = layouts.filter((layout) => refusal.concerns?.(way, layout) !== false);
     if (concerned.length === 0) continue;
     it(`meets ${name} (${check}: ${form[check]})`, async () => {

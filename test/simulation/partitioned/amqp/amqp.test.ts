@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { repeatAlone, scaled, seedOr } from '../../../support/harness/switches.js';
+import { repeatAlone, sampled, seedOr } from '../../../support/harness/switches.js';
 import { withoutStacks } from '../../stacks.js';
 import { RARE_STATES } from './rules.js';
 import { AmqpWorld } from './world.js';
 
 /** Each takes about two seconds. */
-const SEEDS = scaled(65);
+const SEEDS = sampled(65);
 /** Fewer seeds need not reach every rare state. */
 const SEEDS_MIN = 15;
 /** Any change of the product gives the seeds other histories, so a few more run while a rare state is missing. */

@@ -4,6 +4,7 @@ import { withoutStacks } from '../../stacks.js';
 import { BUGS } from './bugs.js';
 import { WaitingConsumers } from './workloads/waiting-consumers.js';
 import { AmqpWorld, weatherOf } from './world.js';
+import { thinned } from '../../../support/harness/switches.js';
 
 const SEEDS_OF_A_BUG = 200;
 
@@ -33,7 +34,7 @@ async function failingSeeds(rules: RegExp): Promise<number[]> {
 allowInternalErrors(/./);
 
 describe('the simulation of AMQP in a cluster', () => {
-  it.each(BUGS)('finds a planted bug: %s', async (_bug, rules, plant) => {
+  it.each(thinned(BUGS, 4))('finds a planted bug: %s', async (_bug, rules, plant) => {
     withoutStacks();
     const undo = plant();
     const seeds = await failingSeeds(rules).finally(undo);

@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { PartitionStores } from '../../../../src/cluster/keyed/partition-stores.js';
 import { PendingOffsets } from '../../../../src/connectors/kafka/partitioned/pending-offsets.js';
 import { allowInternalErrors } from '../../../support/harness/internal-errors.js';
-import { repeatAlone, scaled, seedOr } from '../../../support/harness/switches.js';
+import { repeatAlone, scaled, seedOr, thinned } from '../../../support/harness/switches.js';
 import { withoutStacks } from '../../stacks.js';
 import { PartitionedWorld } from '../world.js';
 import { KafkaWorld } from './world.js';
@@ -63,7 +63,7 @@ describe("Kafka's coordinators in a cluster that is migrated while everything go
       });
   });
 
-  it.each(Object.entries(BUGS))('find a planted bug: %s', async (_, plant) => {
+  it.each(thinned(Object.entries(BUGS), 2))('find a planted bug: %s', async (_, plant) => {
     allowInternalErrors(/./);
     const bug = plant();
     const seeds = async (): Promise<void> => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { allowInternalErrors } from '../../../../support/harness/internal-errors.js';
-import { repeatAlone, scaled, seedOr } from '../../../../support/harness/switches.js';
+import { repeatAlone, scaled, seedOr, thinned } from '../../../../support/harness/switches.js';
 import { withoutStacks } from '../../../stacks.js';
 import { BUGS } from './bugs.js';
 import { ShareWorld } from './world.js';
@@ -44,7 +44,7 @@ describe('a share group in a cluster in which everything goes wrong', () => {
     expect(await historyOf(FIRST_SEED)).toEqual(await historyOf(FIRST_SEED));
   });
 
-  it.skipIf(SEEDS === 1).each(BUGS)('shows a planted bug: %s', async (_bug, rule, plant) => {
+  it.skipIf(SEEDS === 1).each(thinned(BUGS, 4))('shows a planted bug: %s', async (_bug, rule, plant) => {
     allowInternalErrors(/./);
     withoutStacks();
     const undo = plant();
