@@ -4,7 +4,6 @@ export default {
     'src/app/main.ts',
     'src/app/index.ts',
     'src/app/testing/{index,thread}.ts',
-    'src/transport/net/threads/thread.ts',
     // The dev image's deploy/dev/kafka/tool.js imports it from dist/.
     'src/connectors/kafka/tools/run-tool.ts',
     'scripts/*.{ts,js}',

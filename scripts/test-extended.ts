@@ -91,7 +91,6 @@ const PARTS: Readonly<Record<string, (args: readonly string[]) => Promise<Counts
   programs: (args) => runScript('test.ts', ['extended', ...args]),
   seeds: (args) => runScaled(false, args),
   cluster: (args) => runScript('test-cluster.ts', ['--short', ...args]),
-  threads: (args) => runScript('test-threads.ts', args),
   'newest-node': (args) => runScript('test-nodes.ts', ['--newest', ...args]),
   arm64: (args) => runScript('test-arm64.ts', args),
   azure: (args) => runScript('../test/system/other-languages/service-bus/vendor/run.ts', ['go', ...args]),
@@ -120,7 +119,7 @@ async function inTurn(...names: readonly string[]): Promise<void> {
 }
 
 // The upgrades come first, so that a run that is stopped has their result.
-await inTurn('upgrade', 'programs', 'seeds', 'threads');
+await inTurn('upgrade', 'programs', 'seeds');
 // These parts often wait, or use only one core.
 await Promise.all([
   inTurn('cluster', 'examples'),

@@ -10,7 +10,7 @@ const SHORT = [
   'test/interfaces/journal',
   'test/connector-rules/drivers',
   'test/clients/security/tls-listeners',
-  'test/process/io-threads/',
+  'test/process/sockets/',
   'test/process/lifecycle/serve',
   'test/process/package/compile-cache',
 ];

@@ -2,15 +2,14 @@ import type { Column } from '../harness/comparison.js';
 import { contendersOf } from '../harness/contenders.js';
 import { FIGURES } from '../harness/figures.js';
 import type { BenchOptions } from '../harness/options.js';
-import { BASELINE, type Measurement } from '../harness/report.js';
+import { type Measurement } from '../harness/report.js';
 import type { RealMeasure } from '../real/measures.js';
 import { securedKafka } from '../server/kafka.js';
 import { securedMosquitto } from '../server/mosquitto.js';
 import { securedRabbitmq } from '../server/rabbitmq.js';
 import type { Contender } from '../server/server.js';
-import { describeThreads, securedPolymq, WITH_THREADS, WITHOUT_THREADS } from './polymq.js';
+import { securedPolymq } from './polymq.js';
 import { FIXED_RATE, MQTT_ROOT, PREFIX, USER } from './shape.js';
-import { measureThreadShares } from './thread-shares.js';
 import { compareInShape, PHASES, type Shape } from './turns.js';
 
 interface Workload extends Pick<Shape, 'protocol' | 'listener'> {
@@ -39,56 +38,33 @@ const TRAFFIC: readonly Shown[] = [
   { figure: 'p99', phase: PHASES.fixedRate, title: `p99 latency at ${String(FIXED_RATE)} msg/s` },
   { figure: 'memory', phase: PHASES.fullRate },
 ];
-const ESTIMATE: Shown = { figure: 'threadLimit', phase: PHASES.fullRate };
 const LOGINS: readonly Shown[] = [
   { figure: 'time', phase: 0, title: 'time to let all clients in' },
   { figure: 'cpu', phase: 0, title: 'server CPU time of a login' },
 ];
 
 /** Rows with TLS, logins and 1,000 connections. */
-export const PRODUCTION_MEASURES: readonly RealMeasure[] = [
-  ...WORKLOADS.map((workload): RealMeasure => ({
-    id: `production-${workload.protocol}`,
-    slow: true,
-    run: (id, options) => measureWorkload(id, workload, options),
-  })),
-  { id: 'production-threads', slow: true, run: measureThreadShares },
-];
+export const PRODUCTION_MEASURES: readonly RealMeasure[] = WORKLOADS.map((workload): RealMeasure => ({
+  id: `production-${workload.protocol}`,
+  slow: true,
+  run: (id, options) => measureWorkload(id, workload, options),
+}));
 
 function measureWorkload(id: string, workload: Workload, options: BenchOptions): Promise<Measurement> {
   const { peer } = workload;
-  const { ioThreads } = options;
-  const isProfiled = options.profile !== undefined;
-  const contenders = contendersOf(securedPolymq(WITHOUT_THREADS, 0, isProfiled), peer ? [peer] : [], options);
-  if (ioThreads > 0) contenders.push(securedPolymq(WITH_THREADS, ioThreads, isProfiled));
-  const columns = [
-    ...ownColumns(TRAFFIC, workload),
-    ...threadColumns([...TRAFFIC, ESTIMATE], workload, ioThreads),
-  ];
-  const loginColumns = [...ownColumns(LOGINS, workload), ...threadColumns(LOGINS, workload, ioThreads)];
+  const ours = securedPolymq(options.profile !== undefined);
+  const contenders = contendersOf(ours, peer ? [peer] : [], options);
+  const columns = columnsOf(TRAFFIC, workload);
+  const loginColumns = columnsOf(LOGINS, workload);
   return compareInShape({ ...workload, id, columns, loginColumns, contenders }, options);
 }
 
-function ownColumns(shown: readonly Shown[], { title, peer }: Workload): Column[] {
-  return shown.map((one) => ({
-    ...columnOf(`${title} with TLS, 1,000 clients`, one),
+function columnsOf(shown: readonly Shown[], { title: subject, peer }: Workload): Column[] {
+  return shown.map(({ figure, phase, title = FIGURES[figure].title }) => ({
+    measure: `${subject} with TLS, 1,000 clients, ${title}`,
+    figure,
+    phase,
     // A peer has no main thread.
-    against: peer && one.figure !== 'mainCpu' ? { [peer.name]: undefined } : {},
+    against: peer && figure !== 'mainCpu' ? { [peer.name]: undefined } : {},
   }));
-}
-
-function threadColumns(shown: readonly Shown[], { title }: Workload, ioThreads: number): Column[] {
-  if (ioThreads === 0) return [];
-  return shown.map((one) => ({
-    ...columnOf(`${title} with TLS, 1,000 clients, ${describeThreads(ioThreads)}`, one),
-    ours: WITH_THREADS,
-    against: { [WITHOUT_THREADS]: undefined, [BASELINE]: undefined },
-  }));
-}
-
-function columnOf(
-  subject: string,
-  { figure, phase, title = FIGURES[figure].title }: Shown,
-): Omit<Column, 'against'> {
-  return { measure: `${subject}, ${title}`, figure, phase };
 }

@@ -6,7 +6,7 @@ import type { Journal, JournalStats } from '../core/ports/journal.js';
 import type { ClusterSource } from './cluster-status.js';
 import { memoryMetrics } from './memory-report.js';
 import { METRICS_CONTENT_TYPE, MetricSet } from './metric-set.js';
-import { clusterMetrics, ioThreadMetrics, processMetrics, watchEventLoop } from './node-metrics.js';
+import { clusterMetrics, processMetrics, watchEventLoop } from './node-metrics.js';
 import { QueueMetrics, type QueueSources } from './queue-metrics.js';
 import { certificateMetrics, type CertificateExpiry } from './security/certificate-expiry.js';
 import type { SecurityStats } from './security/security.js';
@@ -27,8 +27,6 @@ export interface MetricsSources extends QueueSources {
   readonly certificates?: CertificateExpiry | undefined;
   readonly version: string;
   readonly memory?: MemoryAccount;
-  /** The open connections of each I/O thread. */
-  readonly threadConnections?: () => readonly number[];
   readonly storageQuotas?: StorageQuotas | undefined;
   /** The keys of the settings whose changes wait for a restart. */
   readonly restartNeeded?: () => readonly string[];
@@ -51,7 +49,7 @@ export function createMetrics(sources: MetricsSources): Metrics {
   let statuses: readonly NamedStatus[] = [];
   brokerMetrics(metrics, stats);
   if (sources.memory !== undefined) memoryMetrics(metrics, sources.memory);
-  ioThreadMetrics(metrics, () => sources.threadConnections?.() ?? []);
+  metrics.gauge('io_thread_connections', 'Has no series, because there are no I/O threads.', () => []);
   metrics.counter('messages_dropped_total', 'Messages that the broker discarded, by reason.', () =>
     Array.from(sources.drops ?? [], ([reason, value]) => ({ labels: { reason }, value })),
   );

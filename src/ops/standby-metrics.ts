@@ -1,14 +1,13 @@
 import type { ClusterStatus } from './cluster-status.js';
 import { METRICS_CONTENT_TYPE, MetricSet } from './metric-set.js';
 import type { Metrics } from './metrics.js';
-import { clusterMetrics, ioThreadMetrics, processMetrics, watchEventLoop } from './node-metrics.js';
+import { clusterMetrics, processMetrics, watchEventLoop } from './node-metrics.js';
 import { certificateMetrics, type CertificateExpiry } from './security/certificate-expiry.js';
 
 export interface StandbyMetricsSources {
   readonly cluster: () => ClusterStatus;
   /** Forwarded connections: those that are open, all since the start, and those that found no leader. */
   readonly forwarded: () => { readonly open: number; readonly total: number; readonly refused: number };
-  readonly threadConnections: () => readonly number[];
   readonly certificates?: CertificateExpiry | undefined;
   readonly version: string;
 }
@@ -17,7 +16,6 @@ export interface StandbyMetricsSources {
 export function createStandbyMetrics({
   cluster,
   forwarded,
-  threadConnections,
   certificates,
   version,
 }: StandbyMetricsSources): Metrics {
@@ -39,7 +37,6 @@ export function createStandbyMetrics({
     'Connections that this node closed because it found no leader in time.',
     () => forwarded().refused,
   );
-  ioThreadMetrics(metrics, threadConnections);
   certificateMetrics(metrics, certificates);
   processMetrics(metrics, delay, version);
   return { contentType: METRICS_CONTENT_TYPE, render: () => metrics.render(), stop: () => delay.disable() };

@@ -34,8 +34,5 @@ it('output for clients goes through writeOutput, which charges it', () => {
     'transport/grpc/call.ts',
     'transport/grpc/plain-request.ts',
     'transport/net/socket-memory.ts',
-    // An I/O thread writes what the main thread has charged.
-    'transport/net/threads/served-socket.ts',
-    'transport/net/threads/thread.ts',
   ]);
 });

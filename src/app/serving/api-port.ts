@@ -21,7 +21,6 @@ import type { CertificateExpiry } from '../../ops/security/certificate-expiry.js
 import type { Security } from '../../ops/security/security.js';
 import type { TestApi } from '../../ops/test-api/test-api.js';
 import type { Traces } from '../../ops/trace/traces.js';
-import type { IoThreads } from '../../transport/net/threads/io-threads.js';
 import { DASHBOARD } from '../dashboard.js';
 import type { InstanceParts } from '../instance.js';
 import { VERSION } from '../version.js';
@@ -46,7 +45,6 @@ interface ServingNode {
   readonly traces: Traces;
   readonly backups: Backups;
   readonly memory: MemoryAccount;
-  readonly threads: IoThreads;
   readonly certificates: CertificateExpiry;
   readonly strict: StrictMode;
   readonly clock: Clock;
@@ -101,7 +99,6 @@ export function createApiPort(parts: ApiPortParts): { server: ApiServer; stop: (
     identity: security.identity,
     access: securitySource(parts),
     tls: security.tls,
-    threads: node.threads,
     strict: node.strict,
     memory,
     browserOrigins: config.security.browserAllowedOrigins,
@@ -140,7 +137,6 @@ function metricsSources({ node, routes, sources, configWatch }: ApiPortParts): A
     security: () => node.security.stats(),
     certificates: node.certificates,
     memory: node.memory,
-    threadConnections: () => node.threads.connections,
     storageQuotas: node.storageQuotas,
     restartNeeded: () => configWatch?.restartNeeded ?? [],
     drops: node.events.drops,

@@ -25,8 +25,6 @@ import type { TestApi } from '../../ops/test-api/test-api.js';
 import { Tracer } from '../../ops/trace/tracer.js';
 import { Traces } from '../../ops/trace/traces.js';
 import type { Faults } from '../../core/faults/faults.js';
-import { IoThreads } from '../../transport/net/threads/io-threads.js';
-import { automaticThreadCount } from '../../transport/net/threads/thread-count.js';
 import { memoryLimits } from '../core-limits.js';
 import { createApiPort, type ApiSources } from './api-port.js';
 import { CHANNELS, enabledConnectors, isShared, openResources, runsOnController } from './connectors.js';
@@ -64,7 +62,6 @@ export class Serving {
   readonly traces: Traces;
   readonly backups: Backups;
   readonly memory: MemoryAccount;
-  readonly threads: IoThreads;
   readonly certificates: CertificateExpiry;
   readonly strict: StrictMode;
   readonly #routes: RouteHost;
@@ -101,12 +98,6 @@ export class Serving {
       this.addresses,
     );
     this.certificates = new CertificateExpiry(parts.clock, parts.log.child({ component: 'security' }));
-    this.threads = new IoThreads({
-      count: parts.config.io.threads,
-      automaticCount: automaticThreadCount,
-      clock: parts.clock,
-      log: parts.log.child({ component: 'io' }),
-    });
     const isTesting = parts.config.testApi.enable;
     const { enable: isStrict, points } = parts.config.strict;
     this.strict = new StrictMode(isStrict, parts.log, points, isTesting);
@@ -201,7 +192,6 @@ export class Serving {
         this.certificates.stop();
         this.#storage?.stop();
         this.#security?.stop();
-        await this.threads.stop();
       },
     };
   }
@@ -320,7 +310,6 @@ export class Serving {
       bridge: this.#bridge,
       identity,
       tls,
-      threads: this.threads,
       guestsOf: (listener: string) =>
         portGuests(config, listener, this.#running, {
           identity,
@@ -353,7 +342,6 @@ export class Serving {
       this.bound(bound);
       for (const { name } of bound) this.#doors.set(name, (socket) => connector.admit(name, socket));
     }
-    await this.threads.takeOver();
     if (context.placement.isPartitioned) await this.#startRoutes(false);
   }
 
@@ -440,7 +428,6 @@ export class Serving {
         });
         close = stop;
         this.bound([await server.start()]);
-        await this.threads.takeOver();
         this.warnOfOpenPorts();
         this.#doors.set('api', (socket) => server.admit(socket));
       },

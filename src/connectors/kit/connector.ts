@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net';
-import type { IoThreads } from '../../transport/net/threads/io-threads.js';
 import type { DrainablePeer } from '../../transport/net/consumers-first.js';
 import type { MemoryAccount } from '../../base/memory/account.js';
 import type { ClusterNodes } from './cluster-nodes.js';
@@ -147,8 +146,6 @@ export interface ConnectorContext {
   readonly identity: Identity;
   /** Absent: listeners do not use TLS. */
   readonly tls: TlsSource | undefined;
-  /** Absent: the main thread serves all sockets. */
-  readonly threads?: IoThreads | undefined;
   /** The other connectors that take connections on the listener of that name.  */
   readonly guestsOf?: ((listener: string) => readonly PortGuest[]) | undefined;
   /** Memory for request bodies that are being received, shared by all ports. */

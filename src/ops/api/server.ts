@@ -1,6 +1,5 @@
 import type { RequestListener } from 'node:http';
 import type { Socket } from 'node:net';
-import type { IoThreads } from '../../transport/net/threads/io-threads.js';
 import { ApiListener, lazyApp } from '../../transport/api/listener.js';
 import type { Address } from '../../connectors/kit/connector.js';
 import type { AdminApi, AdminOptions } from './admin.js';
@@ -16,7 +15,6 @@ export interface ApiOptions extends Omit<AdminOptions, 'metrics'>, ProbeOptions 
   readonly port: number;
   /** `BROWSER_ALLOWED_ORIGINS`. Absent: none. */
   readonly browserOrigins?: string | undefined;
-  readonly threads?: IoThreads | undefined;
   /** The folder of the built console. */
   readonly pages: string;
 }

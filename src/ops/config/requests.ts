@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { inDev, wholeSetting } from '../../input/schemas/settings.js';
+import { wholeSetting } from '../../input/schemas/settings.js';
 import { whole } from '../../input/schemas/shapes.js';
 
 const IO_THREADS_MAX = 16;
@@ -25,14 +25,8 @@ export const connectionSettings = v.object({
 });
 
 export const ioSettings = v.object({
-  threads: inDev(
-    v.pipe(
-      v.optional(whole(0, IO_THREADS_MAX)),
-      v.description(
-        'Threads that accept connections, encrypt, and move bytes for the main thread. 0 turns them off. If it is not set, they start when 128 connections are open: ' +
-          "one for each core beyond two, and at most three. A container's CPU limit counts, and with less than 1 GiB of memory there are fewer.",
-      ),
-    ),
-    0,
+  threads: v.pipe(
+    v.optional(whole(0, IO_THREADS_MAX), 0),
+    v.description('Has no effect. To use more cores, run [a cluster](cluster.md).'),
   ),
 });

@@ -18,7 +18,6 @@ import { DEFAULT_HTTP_LIMITS } from '../http1/limits.js';
 import { loadFastifyInSteps } from './fastify.js';
 import type { ListenerName } from '../net/consumer-connection.js';
 import { TcpListener, type PeerConnection } from '../net/tcp-listener.js';
-import type { IoThreads } from '../net/threads/io-threads.js';
 import type { TlsSource } from '../net/tls-gate.js';
 import { inputOf } from '../net/connection-input.js';
 import { ChargedResponse } from './charged-response.js';
@@ -88,7 +87,6 @@ export interface ApiListenerOptions extends ApiOptions {
   readonly port: number;
   readonly clock: Clock;
   readonly tls?: TlsSource | undefined;
-  readonly threads?: IoThreads | undefined;
   readonly connectionsMax: number;
   readonly memory?: MemoryAccount | undefined;
   /** Without it, receives are not charged to their connections. */

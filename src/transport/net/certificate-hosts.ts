@@ -4,7 +4,6 @@ import { isIP, isIPv6, SocketAddress, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { ForwardedSocket } from './forwarded-socket.js';
 import { isLoopbackHost } from './loopback.js';
-import { ThreadSocket } from './threads/thread-socket.js';
 import type { TlsSource } from './tls-gate.js';
 
 /** A certificate's host names, wildcards and IP addresses, in its own order. */
@@ -52,7 +51,6 @@ export function publicHost(
 /** The name that the client asked for in its TLS handshake (SNI), if the certificate covers it. */
 export function dialledName(socket: Partial<Socket>): string | undefined {
   if (socket instanceof ForwardedSocket) return socket.serverName;
-  if (socket instanceof ThreadSocket) return socket.handshake?.serverName;
   if (!(socket instanceof TLSSocket)) return undefined;
   const { servername } = socket as { servername?: unknown };
   const certificate = socket.getX509Certificate();
@@ -65,14 +63,9 @@ export function dialledName(socket: Partial<Socket>): string | undefined {
  * and Java sends no name without a dot. If the certificate is for neither, the client does not verify it, and `address` will do.
  */
 export function guessDialledHost(socket: Partial<Socket>, address: string): string {
-  const certificate = ownCertificateOf(socket);
+  const certificate = socket instanceof TLSSocket ? socket.getX509Certificate() : undefined;
   if (certificate === undefined || coversHost(certificate, address)) return address;
   const isUnsent = (host: string, index: number): boolean =>
     isPublic(host) && (isIP(host) !== 0 || (index === 0 && !host.includes('.')));
   return certifiedHosts(certificate).find(isUnsent) ?? address;
-}
-
-function ownCertificateOf(socket: Partial<Socket>): X509Certificate | undefined {
-  if (socket instanceof ThreadSocket) return socket.handshake?.certificate;
-  return socket instanceof TLSSocket ? socket.getX509Certificate() : undefined;
 }

@@ -4,7 +4,6 @@ import type { MemoryAccount } from '../../base/memory/account.js';
 import { findHolder, Holder, linkHolder } from '../../base/memory/holder.js';
 import { peerAddress } from './client-connection.js';
 import { paceInput } from './paced-input.js';
-import { ThreadSocket } from './threads/thread-socket.js';
 
 type WriteCallback = (error?: Error | null) => void;
 
@@ -20,11 +19,6 @@ export function chargeSocket(socket: Socket, memory: MemoryAccount, id: string):
   (findHolder(socket) ?? openHolder(socket, memory)).id = id;
 }
 
-/** Whether this node has the client's TCP connection. Such a socket no longer reads a chunk once it has reported the write. */
-export function isLocal(socket: Duplex): boolean {
-  return socket instanceof Socket || socket instanceof ThreadSocket;
-}
-
 function openHolder(socket: Socket, memory: MemoryAccount): Holder {
   const holder = new Holder(memory.connections, {
     get peer() {
@@ -36,7 +30,7 @@ function openHolder(socket: Socket, memory: MemoryAccount): Holder {
   });
   chargeOutput(socket, holder);
   // A forwarded socket has a window of its own.
-  if (isLocal(socket)) paceInput(socket, memory.bulkInput);
+  if (socket instanceof Socket) paceInput(socket, memory.bulkInput);
   socket.once('close', () => holder.close());
   return holder;
 }
@@ -81,7 +75,6 @@ export function measureOutput(connection: object | null): void {
 
 /** Only the handle shows progress within one large write. A forwarded socket has none, and counts what it has passed on. */
 function countSentBytes(socket: Socket): number {
-  if (socket instanceof ThreadSocket) return socket.sentBytes;
   const outer = (socket as { _handle?: Handle | null })._handle;
   const handle = outer?._parent ?? outer;
   return handle ? handle.bytesWritten - handle.writeQueueSize : socket.bytesWritten;

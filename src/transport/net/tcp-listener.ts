@@ -1,20 +1,17 @@
 import type { EventEmitter } from 'node:events';
-import type { AddressInfo, Socket } from 'node:net';
+import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { realTime, type Clock } from '../../base/clock.js';
 import { deferred } from '../../base/deferred.js';
 import type { Log } from '../../base/log.js';
 import type { MemoryAccount } from '../../base/memory/account.js';
 import { logRefusal } from '../../base/refusal-log.js';
 import { within } from '../../base/within.js';
+import { bind } from './bind.js';
 import { connectionId, peerAddress, type ClientConnection } from './client-connection.js';
 import { channelsOf, knownConnectionOf, noteAccepted, type ListenerName } from './consumer-connection.js';
 import { HANDED_OVER, joinedSockets, SHARED_PORT_LIMITS, SharedPort, type PortGuest } from './shared-port.js';
 import { chargeSocket } from './socket-memory.js';
-import type { IoThreads } from './threads/io-threads.js';
-import { ListeningPort, type PortOwner } from './threads/listening-port.js';
-import { failureOf } from './threads/protocol.js';
-import { ThreadSocket } from './threads/thread-socket.js';
-import { logFailedHandshake, TlsGate, type TlsSource } from './tls-gate.js';
+import { TlsGate, type TlsSource } from './tls-gate.js';
 import { inputOf } from './connection-input.js';
 import type { DrainablePeer } from './consumers-first.js';
 import { LEAVING, type LeavingConnections } from './leaving-connections.js';
@@ -48,8 +45,6 @@ export interface TcpListenerOptions {
   readonly memory?: MemoryAccount | undefined;
   /** Connections begin with a TLS handshake. `protocols` are offered by ALPN. */
   readonly tls?: { readonly source: TlsSource; readonly protocols: readonly string[] } | undefined;
-  /** Absent: the main thread serves all sockets. */
-  readonly threads?: IoThreads | undefined;
   /** Other connectors that take some of the port's connections, behind its TLS. Those count for their limits instead. */
   readonly guests?: readonly PortGuest[] | undefined;
   /** Sees each connection to the bound port first, behind its TLS. Returns whether it has taken the socket. */
@@ -61,9 +56,7 @@ export interface TcpListenerOptions {
 /** A bound TCP port and the connections it accepted. `start`, `drain` and `stop` are idempotent. */
 export class TcpListener {
   readonly #options: TcpListenerOptions;
-  #ports: readonly ListeningPort[] = [];
-  /** Resolves when the ports that were unbound have been released. */
-  #released: Promise<unknown> = Promise.resolve();
+  #servers: readonly Server[] = [];
   readonly #gate: TlsGate | undefined;
   readonly #shared: SharedPort | undefined;
   readonly #peers = new Map<Socket, PeerConnection>();
@@ -77,7 +70,7 @@ export class TcpListener {
 
   constructor(options: TcpListenerOptions) {
     this.#options = options;
-    const { tls, clock, guests = [] } = options;
+    const { tls, clock, log, guests = [] } = options;
     if (guests.length > 0) {
       this.#shared = new SharedPort(guests, realTime(clock), (socket) => {
         if (this.#isAtLimit(0)) this.#refuse(socket);
@@ -88,7 +81,8 @@ export class TcpListener {
       this.#gate = new TlsGate({
         ...tls,
         clock: realTime(clock),
-        failed: (error) => this.#owner.handshakeFailed(failureOf(error)),
+        log,
+        admitted: (socket) => this.#routeOwn(socket),
       });
     }
   }
@@ -121,32 +115,24 @@ export class TcpListener {
 
   /** Binds the port; rejects when it cannot. Resolves with the bound port. */
   async start(): Promise<number> {
-    if (this.#ports.length === 0) {
-      const { host, port, extraPorts = [], threads } = this.#options;
-      for (const one of new Set([port, ...extraPorts])) {
-        const bound = await ListeningPort.bind(this.#owner, host, one);
-        this.#ports = [...this.#ports, ...bound];
-        for (const each of bound) threads?.add(each);
-      }
+    if (this.#servers.length === 0) {
+      const { host, port, extraPorts = [], keepAlive = false, log } = this.#options;
+      const create = (): Server =>
+        createServer({ noDelay: true, keepAlive }, (socket) => this.#onConnection(socket));
+      for (const one of new Set([port, ...extraPorts]))
+        this.#servers = [...this.#servers, ...(await bind(create, host, one))];
+      // Without a listener, a failing accept (out of file descriptors) would end the process.
+      for (const server of this.#servers)
+        server.on('error', (error) => log.error('TCP listener failed', { error }));
     }
     return this.address.port;
   }
 
-  get #owner(): PortOwner {
-    const { keepAlive = false, clock, log } = this.#options;
-    return {
-      keepAlive,
-      gate: this.#gate,
-      accept: (socket) => this.#onConnection(socket),
-      acceptFailed: ({ message }) => log.error('TCP listener failed', { error: message }),
-      handshakeFailed: (failure) => logFailedHandshake({ log, clock: realTime(clock) }, failure),
-    };
-  }
-
   /** The bound address. Only after `start`. */
   get address(): AddressInfo {
-    if (this.#ports[0] === undefined) throw new Error('The listener is not bound');
-    return this.#ports[0].address;
+    const address = this.#servers[0]?.address() ?? null;
+    if (address === null || typeof address === 'string') throw new Error('The listener is not bound');
+    return address;
   }
 
   /** Serves a connection that another node accepted and decrypted, and drains it on `LEAVING`. */
@@ -173,16 +159,10 @@ export class TcpListener {
     await Promise.all([...this.#peers.keys()].map((socket) => applyOutage(socket, mode)));
   }
 
-  /** Closes the port, and resolves when it can be bound again. Open connections stay open. */
-  async unbind(): Promise<void> {
-    const { threads } = this.#options;
-    const closing = this.#ports.map(async (port) => {
-      if (threads === undefined) port.closeOnMainThread();
-      else await threads.close(port);
-    });
-    this.#ports = [];
-    this.#released = Promise.all([this.#released, ...closing]);
-    await this.#released;
+  /** Closes the port. Open connections stay open. */
+  unbind(): void {
+    for (const server of this.#servers) server.close();
+    this.#servers = [];
   }
 
   /** Stops accepting, drains every connection, and resolves when all are closed or after `graceMs`. */
@@ -197,31 +177,26 @@ export class TcpListener {
   /** Closes the port and every socket; resolves when all are closed. */
   async stop(): Promise<void> {
     this.stopAccepting();
-    const closed = this.#peers.size === 0 ? undefined : this.#idle.promise;
+    if (this.#peers.size === 0) return;
     for (const peer of [...this.#peers.values()]) peer.destroy();
-    await Promise.all([closed, this.#released]);
+    await this.#idle.promise;
   }
 
   stopAccepting(): void {
     this.#draining = true;
-    void this.unbind();
+    this.unbind();
     this.#gate?.stop();
     this.#shared?.stop();
   }
 
   #onConnection(socket: Socket): void {
     if (this.#outage === 'refuse') socket.on('error', () => undefined).resetAndDestroy();
-    // An I/O thread still accepts until it has learned that the port is closed.
-    else if (this.#draining || this.#isFull()) this.#refuse(socket);
-    else if (this.#gate !== undefined) this.#gate.admit(socket, (admitted) => this.#routeOwn(admitted));
-    else {
-      if (socket instanceof ThreadSocket) socket.start();
-      this.#routeOwn(socket);
-    }
+    else if (this.#isFull()) this.#refuse(socket);
+    else if (this.#gate !== undefined) this.#gate.admit(socket);
+    else this.#routeOwn(socket);
   }
 
   #routeOwn(socket: Socket): void {
-    this.#options.threads?.count(socket);
     if (this.#options.divert?.(socket) !== true) this.#route(socket);
   }
 

@@ -6,8 +6,6 @@ import type { Log } from '../../base/log.js';
 import { logRefusal } from '../../base/refusal-log.js';
 import { ForwardedSocket } from './forwarded-socket.js';
 import { inputOf } from './connection-input.js';
-import type { Failure } from './threads/protocol.js';
-import { ThreadSocket } from './threads/thread-socket.js';
 
 /** PEM texts. */
 export interface TlsCredentials {
@@ -35,11 +33,10 @@ export interface TlsGateOptions {
   /** Protocols offered by ALPN (RFC 7301), the preferred one first; empty: none. */
   readonly protocols: readonly string[];
   readonly clock: Clock;
-  readonly failed: (error: NodeJS.ErrnoException) => void;
+  readonly log: Log;
+  /** Receives a socket after its handshake, or an unencrypted one if those are allowed. */
+  readonly admitted: (socket: Socket) => void;
 }
-
-/** Receives a socket after its handshake, or an unencrypted one if those are allowed. */
-type Admitted = (socket: Socket) => void;
 
 /** A peer that has not completed the handshake in this time is disconnected. */
 const HANDSHAKE_MS = 10_000;
@@ -54,29 +51,19 @@ const REFUSALS = new Map<string | undefined, readonly [string, string]>([
   ['ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE', ['SECURITY_CLIENT_CERT', 'the client has no certificate']],
 ]);
 
-export function logFailedHandshake(
-  parts: { readonly log: Log; readonly clock: Clock },
-  failure: Failure,
-): void {
-  parts.log.debug('TLS handshake failed', { error: failure.message });
-  const refusal = REFUSALS.get(failure.code);
-  if (refusal !== undefined) logRefusal(parts, ...refusal);
-}
-
 /** Terminates TLS for a listener: it takes accepted sockets and passes on decrypted ones. */
 export class TlsGate {
-  readonly source: TlsSource;
-  readonly protocols: readonly string[];
-  readonly #clock: Clock;
+  readonly #options: TlsGateOptions;
   readonly #server: TlsServer;
-  /** The accepted sockets that are in their handshake. */
-  readonly #pending = new Map<Socket, Admitted>();
+  /** The sockets in their handshake. The key is the remote address, because the decrypted socket is a different object. */
+  readonly #pending = new Map<string, Socket>();
   readonly #unsubscribe: () => void;
+  /** Handshakes that failed. */
+  refused = 0;
 
-  constructor({ source, protocols, clock, failed }: TlsGateOptions) {
-    this.source = source;
-    this.protocols = protocols;
-    this.#clock = clock;
+  constructor(options: TlsGateOptions) {
+    this.#options = options;
+    const { source, protocols, log } = options;
     this.#server = createServer({
       ...contextOf(source.credentials),
       ALPNProtocols: protocols.length === 0 ? undefined : [...protocols],
@@ -85,9 +72,15 @@ export class TlsGate {
         source.credentials.authority !== undefined && source.clientCertificate === 'required',
       handshakeTimeout: HANDSHAKE_MS,
     });
-    this.#server.on('secureConnection', (socket) => this.#pass(socket));
+    this.#server.on('secureConnection', (socket) => {
+      this.#pending.delete(remoteOf(socket));
+      options.admitted(socket);
+    });
     this.#server.on('tlsClientError', (error, socket) => {
-      failed(error);
+      this.refused++;
+      log.debug('TLS handshake failed', { error: error.message });
+      const refusal = REFUSALS.get((error as NodeJS.ErrnoException).code);
+      if (refusal !== undefined) logRefusal(options, ...refusal);
       socket.destroy();
     });
     this.#unsubscribe = source.onChange(() => this.#server.setSecureContext(contextOf(source.credentials)));
@@ -98,44 +91,27 @@ export class TlsGate {
     return this.#pending.size;
   }
 
-  /** The secret of session tickets, in Base64. New credentials replace it, so that no earlier session can be resumed. */
-  get ticketKeys(): string {
-    return this.#server.getTicketKeys().toString('base64');
-  }
-
-  set ticketKeys(keys: string) {
-    this.#server.setTicketKeys(Buffer.from(keys, 'base64'));
-  }
-
-  admit(socket: Socket, admitted: Admitted): void {
-    this.#pending.set(socket, admitted);
-    socket.once('close', () => this.#pending.delete(socket));
+  admit(socket: Socket): void {
+    const remote = remoteOf(socket);
+    this.#pending.set(remote, socket);
+    socket.once('close', () => {
+      if (this.#pending.get(remote) === socket) this.#pending.delete(remote);
+    });
     // Connection resets are normal. The `close` event that follows does the clean-up.
     socket.on('error', () => undefined);
-    // An I/O thread has a gate of its own.
-    if (socket instanceof ThreadSocket) socket.start(() => this.#pass(socket));
-    else if (this.source.allowPlain) this.#detectTls(socket);
+    if (this.#options.source.allowPlain) this.#detectTls(socket);
     else this.#server.emit('connection', socket);
   }
 
   /** Destroys the sockets that have not completed the handshake. */
   stop(): void {
     this.#unsubscribe();
-    for (const socket of this.#pending.keys()) socket.destroy();
-  }
-
-  #pass(socket: Socket): void {
-    // A decrypted socket is a different object, and has the accepted socket as its parent.
-    const accepted = (socket as { _parent?: Socket | null })._parent ?? socket;
-    const admitted = this.#pending.get(accepted);
-    this.#pending.delete(accepted);
-    if (admitted === undefined) socket.destroy();
-    else admitted(socket);
+    for (const socket of this.#pending.values()) socket.destroy();
   }
 
   /** Tells TLS from plain text by the first byte. */
   #detectTls(socket: Socket): void {
-    const timer: Timer = peerTimeout(this.#clock, HANDSHAKE_MS, () => socket.destroy());
+    const timer: Timer = peerTimeout(this.#options.clock, HANDSHAKE_MS, () => socket.destroy());
     socket.once('close', () => timer.cancel());
     socket.once('data', (chunk: Buffer) => {
       timer.cancel();
@@ -143,15 +119,22 @@ export class TlsGate {
       // The TLS socket takes these bytes from the paused socket's buffer.
       inputOf(socket).set('opening', isTls);
       inputOf(socket).putBack(chunk);
-      if (isTls) this.#server.emit('connection', socket);
-      else this.#pass(socket);
+      if (isTls) {
+        this.#server.emit('connection', socket);
+        return;
+      }
+      this.#pending.delete(remoteOf(socket));
+      this.#options.admitted(socket);
     });
   }
 }
 
+function remoteOf(socket: Socket): string {
+  return `${socket.remoteAddress ?? ''} ${socket.remotePort ?? 0}`;
+}
+
 function contextOf({ certificate, key, authority }: TlsCredentials) {
-  // The default context of sessions follows from a thread's arguments, so a session could be resumed on some threads only.
-  return { cert: certificate, key, ca: authority, sessionIdContext: 'polymq' };
+  return { cert: certificate, key, ca: authority };
 }
 
 /** The same settings for a port that accepts only TLS. */
@@ -169,7 +152,6 @@ export function withoutPlain(source: TlsSource): TlsSource {
 
 /** Whether the client speaks TLS, to this node or to the one that forwarded it. */
 export function isSecure(socket: Socket): boolean {
-  if (socket instanceof ThreadSocket) return socket.encrypted;
   return socket instanceof TLSSocket || (socket instanceof ForwardedSocket && socket.secure);
 }
 
@@ -177,7 +159,6 @@ export function isSecure(socket: Socket): boolean {
 export function peerNameOf(socket: Socket, source: TlsSource | undefined): string | undefined {
   if (source?.certificateIdentity !== true) return undefined;
   if (socket instanceof ForwardedSocket) return socket.certificateName;
-  if (socket instanceof ThreadSocket) return socket.handshake?.certificateName;
   if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
   // Node.js 20 calls a resumed session authorized although it had no certificate.
   const name: unknown = (socket.getPeerCertificate() as Partial<PeerCertificate>).subject?.CN;

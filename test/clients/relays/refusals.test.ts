@@ -1,6 +1,5 @@
 /* Crosses every relay with every refusal of its copy. The lists are checked against the product's listeners and its table of causes. */
 import { writeFileSync } from 'node:fs';
-import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -11,7 +10,6 @@ import { ManualClock } from '../../../src/base/clock.js';
 import { sessionChannel } from '../../../src/connectors/mqtt/topics/names.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { pollThreadsOf, ThreadSocket } from '../../../src/transport/net/threads/thread-socket.js';
 import { ANSWER_HOLD_MS } from '../../../src/transport/publishes/held-answers.js';
 import { RecordedPublish } from '../../../src/transport/publishes/publish-ledger.js';
 import { isBrokersDoing, REFUSAL_CAUSES } from '../../../src/transport/publishes/refusal-causes.js';
@@ -162,7 +160,6 @@ const isAnswerHeld = ({ causes }: Refusal): boolean =>
 
 async function tryRefusal(refusal: Refusal, timing: Timing): Promise<void> {
   const journal = new MemoryJournal();
-  const threadSockets = vi.spyOn(ThreadSocket.prototype, 'start').mock.contexts as Socket[];
   const clock = isAnswerHeld(refusal) ? new ManualClock(Date.now()) : undefined;
   const endHold = (): void => clock?.advance(ANSWER_HOLD_MS);
   const { server, revokeWriteRight } = await start(journal, refusal.config, clock);
@@ -178,8 +175,7 @@ async function tryRefusal(refusal: Refusal, timing: Timing): Promise<void> {
   const refuse = vi.spyOn(RecordedPublish.prototype, 'refuse');
   await refusal.begin?.(stage);
   await Promise.all(runs.map((run) => forward(run, refusal, timing, endHold)));
-  for (let turn = 0; turn < TURNS_TO_READ; turn++)
-    await Promise.all([nextTurn(), pollThreadsOf(threadSockets)]);
+  for (let turn = 0; turn < TURNS_TO_READ; turn++) await nextTurn();
   await refusal.end?.(stage);
 
   const { server: after } =

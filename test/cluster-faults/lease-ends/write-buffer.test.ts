@@ -2,10 +2,9 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { ManualClock } from '../../../src/base/clock.js';
-import { ThreadSocket } from '../../../src/transport/net/threads/thread-socket.js';
 import { amqp } from '../../support/uniform-clients/amqp.js';
 import { Peer } from '../../support/uniform-clients/amqp10-peer.js';
 import { amqp10 } from '../../support/uniform-clients/amqp10.js';
@@ -45,8 +44,6 @@ const accepted: Socket[] = [];
 const onAccepted = (event: unknown) => accepted.push((event as { socket: Socket }).socket);
 beforeAll(() => subscribe('net.server.socket', onAccepted));
 afterAll(() => void unsubscribe('net.server.socket', onAccepted));
-let threadSockets: readonly Socket[] = [];
-beforeEach(() => void (threadSockets = vi.spyOn(ThreadSocket.prototype, 'start').mock.contexts as Socket[]));
 
 const cuts: (() => void)[] = [];
 afterEach(() => cuts.splice(0).forEach((cut) => cut()));
@@ -57,7 +54,7 @@ function kept<Client extends { cut(): void }>(client: Client): Client {
 }
 
 function lastSocketOf(listener: string): Socket {
-  return [...accepted, ...threadSockets].findLast(({ localPort }) => localPort === endpoint.port(listener))!;
+  return accepted.findLast(({ localPort }) => localPort === endpoint.port(listener))!;
 }
 
 type Counts = Record<'ready' | 'inFlight', number>;
@@ -308,7 +305,7 @@ it('spares the records of a share fetch whose response waits behind another', as
     expect(await member.fetch({ maxWaitMs: 0 })).toMatch(/^0-0/);
     expect(await member.ack(0, 0, 'release')).toBe('NONE');
   }
-  const socket = [...accepted, ...threadSockets].find(({ remotePort }) => remotePort === own.localPort)!;
+  const socket = accepted.find(({ remotePort }) => remotePort === own.localPort)!;
   socket.cork();
   for (const [, member] of members) {
     const before = socket.writableLength;

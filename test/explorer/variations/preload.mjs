@@ -106,7 +106,6 @@ const PATCHES = {
         ({ limitBytes }) => limitBytes === Number(process.env.CONNECTIONS_MEMORY_MAX_BYTES) && 'tuning',
       ),
   },
-  'io-threads': { ThreadSocket: (prototype) => countCalls(prototype, 'start', () => 'io-threads') },
   pauses: { Slice: forcePauses },
   disk: {
     DiskJournal: noteStoredBytes,

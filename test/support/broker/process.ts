@@ -5,7 +5,6 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { watchOutput } from '../harness/internal-errors.js';
 import { inheritedFlags } from '../harness/optimizer.js';
-import { IO_THREADS } from '../harness/switches.js';
 import { FREE_HOSTED_PORTS } from './hosted-ports.js';
 
 const root = join(import.meta.dirname, '../../..');
@@ -82,7 +81,6 @@ export function loopbackEnvironment(folder: string): Readonly<Record<string, str
     CONNECTORS_PUB_SUB_PORT: '0',
     CONNECTORS_AMQP_PORT: '0',
     ...FREE_HOSTED_PORTS,
-    IO_THREADS: String(IO_THREADS),
     STORE_PATH: folder,
     LOG_FORMAT: 'json',
   };

@@ -9,7 +9,6 @@ import { ManualClock } from '../../../src/base/clock.js';
 import { answerHolderChecksAtOnce } from '../cluster/holder-checks.js';
 import { clusterUrl, removeCluster, startForwarded } from '../cluster/test-cluster.js';
 import { temporaryFolder } from '../harness/folder.js';
-import { IO_THREADS } from '../harness/switches.js';
 
 export type ConnectorName = 'native' | 'aws' | 'gcp' | 'amqp' | 'kafka' | 'service-bus' | 'mqtt';
 
@@ -34,7 +33,6 @@ export async function startServer(options: ServerOptions = {}): Promise<RunningB
   const base: ConfigOverrides = {
     host: '127.0.0.1',
     api: { port: 0 },
-    io: { threads: IO_THREADS },
     store: { path: folder ?? own?.path ?? '' },
     shutdown: { graceMs: 2_000 },
     grpc: { enable: on('native'), port: 0 },

@@ -42,14 +42,8 @@ export class StandbyApi {
 
   constructor(options: StandbyOptions, forwarded: StandbyMetricsSources['forwarded']) {
     this.#options = options;
-    const { status, threads, certificates, version } = options;
-    this.#metrics = createStandbyMetrics({
-      cluster: status,
-      forwarded,
-      threadConnections: () => threads?.connections ?? [],
-      certificates,
-      version,
-    });
+    const { status, certificates, version } = options;
+    this.#metrics = createStandbyMetrics({ cluster: status, forwarded, certificates, version });
     this.#listener = apiListener(
       options,
       (app) => this.#addRoutes(app),

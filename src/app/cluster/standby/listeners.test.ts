@@ -313,7 +313,6 @@ describe('the API of a standby', () => {
     expect(status).toMatchObject({ node: 'self' });
     const metrics = await (await fetch(standby.url('api', '/metrics'))).text();
     expect(metrics).toContain('polymq_forwarded_connections_since_start 0');
-    expect(metrics).toContain('# TYPE polymq_io_thread_connections gauge');
     expect(metrics).toContain('polymq_cluster_lag_messages{member="self",host="h"} 3');
   });
 

@@ -66,7 +66,7 @@ export class StandbyListeners {
   }
 
   #addListener(plan: PlannedListener): TcpListener {
-    const { config, threads, clock, log } = this.#options;
+    const { config, clock, log } = this.#options;
     const listener = new TcpListener({
       host: config.host,
       port: plan.port,
@@ -74,7 +74,6 @@ export class StandbyListeners {
       clock,
       log,
       tls: plan.tls,
-      threads,
       accept: (socket) => this.#accept(plan, socket),
     });
     this.#listeners.push(listener);
@@ -83,7 +82,7 @@ export class StandbyListeners {
 
   /** Releases the ports for this node's own connectors. Connections that wait for a leader stay open. */
   async unbind(): Promise<void> {
-    await Promise.all(this.#listeners.map((listener) => listener.unbind()));
+    for (const listener of this.#listeners) listener.unbind();
     await this.#api?.stop();
   }
 

@@ -3,7 +3,6 @@ import type { Clock } from '../../../base/clock.js';
 import type { Log } from '../../../base/log.js';
 import type { ForwardedConnections } from '../../../cluster/connections.js';
 import type { FollowerPhase } from '../../../cluster/partitions/controller-election.js';
-import type { IoThreads } from '../../../transport/net/threads/io-threads.js';
 import type { TlsSource } from '../../../transport/net/tls-gate.js';
 import type { ClusterSource } from '../../../ops/cluster-status.js';
 import type { CertificateExpiry } from '../../../ops/security/certificate-expiry.js';
@@ -22,7 +21,6 @@ export type Admit = (listener: string, socket: Socket) => void;
 export interface StandbyOptions {
   readonly config: Config;
   readonly tls: TlsSource | undefined;
-  readonly threads?: IoThreads | undefined;
   readonly connections: ForwardedConnections;
   /** Resolves when this node has become the leader and its own connectors are running. */
   readonly ownConnectors: Promise<Admit>;

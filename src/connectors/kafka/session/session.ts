@@ -1,4 +1,4 @@
-import type { Socket } from 'node:net';
+import { Socket } from 'node:net';
 import { realTime, type Timer } from '../../../base/clock.js';
 import { dropsConnection } from '../../../core/ports/faults.js';
 import { BrokerError } from '../../../core/errors.js';
@@ -13,7 +13,7 @@ import { FrameReader } from './frames.js';
 import type { Handlers } from './handler.js';
 import { releasePages } from './page-buffers.js';
 import { inputOf, type ConnectionInput, type PauseReason } from '../../../transport/net/connection-input.js';
-import { isLocal, writeOutput } from '../../../transport/net/socket-memory.js';
+import { writeOutput } from '../../../transport/net/socket-memory.js';
 import { holderOf } from '../../../base/memory/holder.js';
 import { reportConnectionFailure } from '../../../transport/net/connection-failures.js';
 
@@ -37,7 +37,7 @@ interface Running {
 
 function writeResponse(socket: Socket, response: readonly Uint8Array[]): void {
   // A forwarded socket may still read a chunk after it has reported the write.
-  const mayRelease = response.length > 1 && isLocal(socket);
+  const mayRelease = response.length > 1 && socket instanceof Socket;
   const release = (error?: Error | null): void => {
     if (!error) releasePages(response);
   };

@@ -1,4 +1,4 @@
-// What connectors expect of a socket. Each test runs on the main thread's own sockets too, which shows that the expectation is Node's.
+// What connectors expect of a listener and its sockets.
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
@@ -6,11 +6,10 @@ import { buffer } from 'node:stream/consumers';
 import tls from 'node:tls';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { holderOf } from '../../../src/base/memory/holder.js';
+import { nextTurn } from '../../../src/base/turn.js';
 import { dialledName, guessDialledHost } from '../../../src/transport/net/certificate-hosts.js';
 import { inputOf } from '../../../src/transport/net/connection-input.js';
 import { writeOutput } from '../../../src/transport/net/socket-memory.js';
-import { THREAD_LIMITS } from '../../../src/transport/net/threads/protocol.js';
-import { pollThreadsOf, ThreadSocket } from '../../../src/transport/net/threads/thread-socket.js';
 import { isSecure, peerNameOf, type TlsSource } from '../../../src/transport/net/tls-gate.js';
 import { TestAuthority } from '../../support/harness/certificates.js';
 import { closeOf, expectToCarry, HOST, startListener } from './listener.js';
@@ -51,20 +50,18 @@ function readAll(socket: Socket): Promise<Buffer> {
   return buffer(socket.iterator({ destroyOnReturn: false }));
 }
 
-describe.each([0, 2])('with %i I/O threads', (count) => {
+describe('a listener', () => {
   describe.each(['TCP', 'TLS'])('a %s connection', (kind) => {
     async function start() {
-      const rig = await startListener(count, kind === 'TLS' ? { tls: tlsOf() } : {});
+      const rig = await startListener(kind === 'TLS' ? { tls: tlsOf() } : {});
       return { ...rig, open: () => rig.open(kind === 'TLS' ? dialTls(rig.port) : undefined) };
     }
 
     it('carries writes of every size in order, beside others, and answers after the client has ended', async () => {
       const { open } = await start();
-      const { writeBytesMax } = THREAD_LIMITS;
-      const sizes = [writeBytesMax, 1, 0, writeBytesMax - 1, 1, 3 * MIB + 1, 1000, writeBytesMax + 1];
+      const sizes = [MIB / 4, 1, 0, 3 * MIB + 1, 1000];
       const exchange = async (): Promise<void> => {
         const { client, server } = await open();
-        expect(server instanceof ThreadSocket).toBe(count > 0);
         const chunks = sizes.map((size) => randomBytes(size));
         const whole = Buffer.concat(chunks);
         server.allowHalfOpen = true;
@@ -86,9 +83,9 @@ describe.each([0, 2])('with %i I/O threads', (count) => {
       inputOf(server).set('quota', true);
       client.end(Buffer.alloc(FLOOD_BYTES));
       await expect.poll(() => server.bytesRead).toBeGreaterThan(0);
-      for (let i = 0; i < 50; i++) await pollThreadsOf([server]);
+      for (let i = 0; i < 50; i++) await nextTurn();
       expect(received).toBe(0);
-      expect(server.bytesRead).toBeLessThanOrEqual(THREAD_LIMITS.burstBytesMax + 3 * READ_BYTES_MAX);
+      expect(server.bytesRead).toBeLessThanOrEqual(3 * READ_BYTES_MAX);
       inputOf(server).set('quota', false);
       await closeOf(server);
       expect(received).toBe(FLOOD_BYTES);
@@ -136,7 +133,7 @@ describe.each([0, 2])('with %i I/O threads', (count) => {
 
   it("shows the client's certificate and the dialled name, and tells plain clients apart", async () => {
     const settings = tlsOf({ allowPlain: true });
-    const { open, port, dial } = await startListener(count, { tls: settings });
+    const { open, port, dial } = await startListener({ tls: settings });
     const factsOf = ({ server }: { server: Socket }) => [
       isSecure(server),
       peerNameOf(server, settings.source),
@@ -158,7 +155,7 @@ describe.each([0, 2])('with %i I/O threads', (count) => {
 
   it('finds no name in a resumed session that had no certificate', async () => {
     const settings = tlsOf();
-    const { open, port } = await startListener(count, { tls: settings });
+    const { open, port } = await startListener({ tls: settings });
     const first = dialTls(port);
     const [[session]] = await Promise.all([once(first, 'session'), open(first)]);
     const resumed = dialTls(port, { session });
@@ -170,7 +167,7 @@ describe.each([0, 2])('with %i I/O threads', (count) => {
     const usual = tls.DEFAULT_MIN_VERSION;
     tls.DEFAULT_MIN_VERSION = 'TLSv1.3';
     onTestFinished(() => void (tls.DEFAULT_MIN_VERSION = usual));
-    const { port, lines } = await startListener(count, { tls: tlsOf({ clientCertificate: 'required' }) });
+    const { port, lines } = await startListener({ tls: tlsOf({ clientCertificate: 'required' }) });
     const older = dialTls(port, { minVersion: 'TLSv1.2', maxVersion: 'TLSv1.2' });
     await expect(once(older, 'secureConnect')).rejects.toThrow('protocol version');
     const anonymous = dialTls(port).on('error', () => undefined);
@@ -179,7 +176,7 @@ describe.each([0, 2])('with %i I/O threads', (count) => {
   });
 
   it('counts unfinished handshakes towards the limit, and ends them at a stop', async () => {
-    const { dial, listener } = await startListener(count, { tls: tlsOf(), connectionsMax: 2 });
+    const { dial, listener } = await startListener({ tls: tlsOf(), connectionsMax: 2 });
     const silent = [dial(), dial(), dial()];
     const ends = silent.map((socket) => once(socket.resume(), 'end'));
     await expect.poll(() => listener.refusedConnections).toBe(1);
@@ -189,46 +186,16 @@ describe.each([0, 2])('with %i I/O threads', (count) => {
   });
 
   it('times out, resets clients during an outage, and frees its port while connections stay open', async () => {
-    const { open, dial, listener, port } = await startListener(count);
+    const { open, dial, listener, port } = await startListener();
     await listener.setOutage('refuse');
     await expect(readAll(dial())).rejects.toThrow('ECONNRESET');
     await listener.setOutage(undefined);
     const pair = await open();
     await once(pair.server.resume().setTimeout(1), 'timeout');
-    await listener.unbind();
+    listener.unbind();
     const next = createServer();
     await once(next.listen(port, HOST), 'listening');
     next.close();
     await expectToCarry(pair);
-  });
-});
-
-describe("an I/O thread's input", () => {
-  it('is read in a burst, so that a client may send and reset its connection before the main thread has a turn', async () => {
-    const { server, client } = await (await startListener(1)).open();
-    const bytes = THREAD_LIMITS.burstBytesMax / 2;
-    client.write(Buffer.alloc(bytes));
-    await expect.poll(() => server.bytesRead).toBe(bytes);
-  });
-
-  it('has one limit for the bursts of all connections, which a closed connection frees', async () => {
-    const { open } = await startListener(1);
-    const { inputWindowBytes, burstsBytesMax, burstBytesMax } = THREAD_LIMITS;
-    const pairs = await Promise.all(
-      Array.from({ length: (3 * burstsBytesMax) / burstBytesMax }, () => open()),
-    );
-    const readBytes = (): number => pairs.reduce((sum, { server }) => sum + server.bytesRead, 0);
-    for (const { client } of pairs) client.write(Buffer.alloc(2 * burstBytesMax));
-    await expect.poll(readBytes).toBeGreaterThanOrEqual(burstsBytesMax);
-    for (let i = 0; i < 50; i++) await pollThreadsOf([pairs[0]!.server]);
-    // The main thread's stream takes a read's worth before it pauses.
-    expect(readBytes()).toBeLessThanOrEqual(
-      burstsBytesMax + pairs.length * (inputWindowBytes + 2 * READ_BYTES_MAX),
-    );
-    for (const { server } of pairs) server.destroy();
-    const { server, client } = await open();
-    await pollThreadsOf([server]);
-    client.write(Buffer.alloc(burstBytesMax / 2));
-    await expect.poll(() => server.bytesRead).toBe(burstBytesMax / 2);
   });
 });

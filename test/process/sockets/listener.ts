@@ -1,39 +1,23 @@
 /* A listener without a protocol. The tests act as both its clients and its connector. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import type { Worker } from 'node:worker_threads';
 import { expect, onTestFinished } from 'vitest';
 import { SystemClock } from '../../../src/base/clock.js';
 import { MemoryAccount } from '../../../src/base/memory/account.js';
 import { TcpListener, type TcpListenerOptions } from '../../../src/transport/net/tcp-listener.js';
-import { IoThreads } from '../../../src/transport/net/threads/io-threads.js';
 import { watchedLog } from '../../support/harness/internal-errors.js';
 
 export const HOST = '127.0.0.1';
-
-/** The threads that start from now on. Ending one is what a crash in it does. */
-export function watchWorkers(): Worker[] {
-  const workers: Worker[] = [];
-  const note = (worker: Worker): void => void workers.push(worker);
-  process.on('worker', note);
-  onTestFinished(() => void process.off('worker', note));
-  return workers;
-}
 
 export function closeOf(socket: Socket): Promise<boolean> {
   return new Promise((resolve) => socket.on('error', () => undefined).once('close', resolve));
 }
 
-export async function startListener(
-  count: number | undefined,
-  more: Partial<TcpListenerOptions> = {},
-  automaticCount = 0,
-) {
+export async function startListener(more: Partial<TcpListenerOptions> = {}) {
   const lines: string[] = [];
   const note = (message: string): void => void lines.push(message);
   const log = watchedLog({ info: note, warn: note, error: note });
   const clock = new SystemClock();
-  const threads = new IoThreads({ count, automaticCount: () => automaticCount, clock, log });
   const memory = new MemoryAccount(clock);
   const accepted: Socket[] = [];
   const listener = new TcpListener({
@@ -43,7 +27,6 @@ export async function startListener(
     clock,
     log,
     memory,
-    threads,
     accept(socket) {
       // The gate has put back the first bytes of a plain client.
       if (socket.readableFlowing === true) socket.pause();
@@ -54,15 +37,12 @@ export async function startListener(
   });
   onTestFinished(async () => {
     await listener.stop();
-    await threads.stop();
     memory.stop();
   });
   const port = await listener.start();
-  await threads.takeOver();
   const dial = (): Socket => connect({ host: HOST, port, allowHalfOpen: true });
   return {
     listener,
-    threads,
     memory,
     lines,
     port,
