@@ -120,8 +120,10 @@ export async function runPerfTest(
   const { peakMiB } = await withPeakMemory(pids, () =>
     client.ask(command.join('\t'), (line) => {
       const interval = parseInterval(line);
-      if (interval !== undefined)
-        intervals.push({ ...interval, ...readUsage(pids, processSeconds(client.pid)) });
+      if (interval === undefined) return;
+      // The previous test in this process may print its last interval after it has ended.
+      if (interval.time < (intervals.at(-1)?.time ?? 0)) intervals.length = 0;
+      intervals.push({ ...interval, ...readUsage(pids, processSeconds(client.pid)) });
     }),
   );
   return { intervals, peakMiB };
