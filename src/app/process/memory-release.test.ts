@@ -30,7 +30,7 @@ describe('releasing memory', () => {
     [0.3, 'collect'],
   ])('follows a burst once, when the utilization drops to %s', (utilization, second) => {
     const pass = watched();
-    expect(pass(10, 0.9, 300)).toEqual([]);
+    expect(pass(10, 0.9, 300)).toEqual(['trim']);
     expect(pass(40, utilization, 300)).toEqual(['collect', second, 'trim']);
     expect(pass(600, utilization, 300)).not.toContain('collect');
   });
@@ -49,7 +49,14 @@ describe('releasing memory', () => {
   });
 
   it.each([0.05, 0.9])('only trims, once a minute, at a steady utilization of %s', (utilization) => {
-    expect(watched()(180, utilization, 300)).toEqual(['trim', 'trim', 'trim']);
+    const pass = watched();
+    pass(5, utilization, 300);
+    expect(pass(180, utilization, 300)).toEqual(['trim', 'trim', 'trim']);
+  });
+
+  it('trims at the next check when the process has grown much under load', () => {
+    const pass = watched();
+    expect([150, 160, 170].map((mebibytes) => pass(5, 0.9, mebibytes))).toEqual([['trim'], [], ['trim']]);
   });
 
   it('does not collect between bursts that follow each other closely', () => {

@@ -12,6 +12,8 @@ const DROPPED_SHARE = 1 / 2;
 const CALM_CHECKS = 5;
 /** Free pages are also returned under load, once in this many checks. That takes a few milliseconds. */
 const TRIM_CHECKS = 12;
+/** They are returned sooner after this much growth. When a load begins, V8's compiler threads leave about 30 MiB of free pages behind. */
+const TRIM_GROWTH_BYTES = 16 << 20;
 const IDLE_UTILIZATION = 0.05;
 /** About what a broker needs without any load. */
 const IDLE_BYTES = 96 << 20;
@@ -38,6 +40,7 @@ export interface ProcessMemory {
  */
 export function releaseMemoryAfterBursts(clock: Clock, memory: ProcessMemory = thisProcess()): void {
   let settledBytes = IDLE_BYTES;
+  let trimmedBytes = IDLE_BYTES;
   let peak = 0;
   let calmChecks = 0;
   let checks = 0;
@@ -48,7 +51,11 @@ export function releaseMemoryAfterBursts(clock: Clock, memory: ProcessMemory = t
     peak = Math.max(peak, utilization);
     settledBytes = Math.min(settledBytes, Math.max(bytes, IDLE_BYTES));
     const isDue = calmChecks >= CALM_CHECKS || bytes - settledBytes >= GROWTH_BYTES;
-    if (++checks % TRIM_CHECKS === 0 && isDue) memory.trim();
+    trimmedBytes = Math.min(trimmedBytes, bytes);
+    if ((++checks % TRIM_CHECKS === 0 || bytes - trimmedBytes >= TRIM_GROWTH_BYTES) && isDue) {
+      memory.trim();
+      trimmedBytes = memory.residentBytes();
+    }
     calmChecks = isDue && utilization < peak * DROPPED_SHARE ? calmChecks + 1 : 0;
     if (calmChecks < CALM_CHECKS) return;
     // V8 frees buffers in the background after each collection.
