@@ -1,6 +1,5 @@
 import * as v from 'valibot';
 import { wholeSetting } from '../../input/schemas/settings.js';
-import { whole } from '../../input/schemas/shapes.js';
 
 const IO_THREADS_MAX = 16;
 
@@ -25,8 +24,9 @@ export const connectionSettings = v.object({
 });
 
 export const ioSettings = v.object({
-  threads: v.pipe(
-    v.optional(whole(0, IO_THREADS_MAX), 0),
-    v.description('Has no effect. To use more cores, run [a cluster](cluster.md).'),
+  threads: wholeSetting(
+    [0, IO_THREADS_MAX],
+    0,
+    'Has no effect. To use more cores, run [a cluster](cluster.md).',
   ),
 });
