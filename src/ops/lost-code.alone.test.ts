@@ -1,14 +1,12 @@
-import { expect, it, vi } from 'vitest';
+// Lost code is a state of the whole process, so this test needs a process of its own.
+import { expect, it } from 'vitest';
+import { loadCode } from '../base/lazy-code.js';
+import { readiness } from './health.js';
 
 const outOfDescriptors = (path: string): Promise<never> =>
   Promise.reject(Object.assign(new Error('too many open files'), { code: 'EMFILE', path }));
 
 it('reports the broker as not ready only if a file of code could not be opened, and still serves consumers', async () => {
-  // The state belongs to the module, so other tests must not share this copy.
-  vi.resetModules();
-  const { loadCode } = await import('../base/lazy-code.js');
-  const { readiness } = await import('./health.js');
-  vi.resetModules();
   await expect(loadCode(() => outOfDescriptors('/store/segment'))).rejects.toThrow('too many');
   expect(readiness('serving', undefined).ready).toBe(true);
   await expect(loadCode(() => outOfDescriptors('/dist/bundle/mqtt.js'))).rejects.toThrow('too many');
