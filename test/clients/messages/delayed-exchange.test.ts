@@ -30,3 +30,12 @@ it.each([
   expect(await run('discard', '--field', 'order=7', '--yes')).toBe('1 message deleted\n');
   expect((await run('search')).match(/"order":\d/g)).toEqual(['"order":8']);
 });
+
+it.each([['search'], ['discard', '--all', '--yes']])(
+  '%s says which states it left out if it finds nothing',
+  async (command, ...flags) => {
+    await runCli(server(), ['resources', 'create', 'amqp-queue', command]);
+    const { error } = await runCli(server(), [command, `amqp.default.${command}`, ...flags]);
+    expect(error).toContain('Only ready messages were examined');
+  },
+);

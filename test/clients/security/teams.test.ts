@@ -205,6 +205,12 @@ describe('with isolated users, coming first', { timeout: 60_000 }, () => {
     );
   });
 
+  it('writes a refused virtual host to the audit log', async () => {
+    await expect(isolated.amqp('shop', 'elsewhere')).rejects.toThrow();
+    const { entries } = JSON.parse((await api('root', 'GET audit?type=denied')).text) as Json<'AuditList'>;
+    expect(entries[0]).toMatchObject({ user: 'shop', detail: expect.stringContaining('amqp.elsewhere.*') });
+  });
+
   it("does not create another team's virtual host", async () => {
     await expect(amqp('shop', 'payroll')).rejects.toThrow();
     await api('shop', 'POST resources/amqp-queue', { vhost: 'payroll', name: 'any' });

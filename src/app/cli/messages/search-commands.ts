@@ -207,10 +207,21 @@ async function list(api: ApiClient, terminal: Terminal, queue: string, options: 
   } while (cursor !== undefined && found < max);
   progress.end();
   warnOfPartlyDecoded(terminal, partlyDecoded);
-  if (found === 0) throw new CommandFailure(EXIT.empty, []);
+  if (found === 0) {
+    noteOtherStates(terminal, options);
+    throw new CommandFailure(EXIT.empty, []);
+  }
   if (json) return;
   terminal.out(tableOf(rows, state));
   if (cursor !== undefined) terminal.error(`Stopped after ${countOf(found)}. Use --max to list more.\n`);
+}
+
+/** A message that seems to be missing is often delayed, or held by a consumer. */
+function noteOtherStates(terminal: Terminal, { state, json }: Options): void {
+  if (state !== 'ready' || json === true) return;
+  terminal.error(
+    'Only ready messages were examined. `polymq search --state` also finds delayed and in-flight ones.\n',
+  );
 }
 
 function warnOfPartlyDecoded(terminal: Terminal, count: number): void {
@@ -266,6 +277,7 @@ async function take(
   progress.end();
   warnOfPartlyDecoded(terminal, partlyDecoded);
   if (options.json !== true) terminal.out(`${countOf(done)} ${verb}\n`);
+  if (done === 0 && left.size === 0) noteOtherStates(terminal, options);
   if (left.size > 0)
     throw new CommandFailure(
       EXIT.failed,

@@ -1,4 +1,6 @@
 import type { Socket } from 'node:net';
+import { ANY_ACCESS } from '../../../core/access/resource.js';
+import { clientFor } from '../access/access-policy.js';
 import type { Identity } from '../model/clients.js';
 import { Vhost } from '../topology/vhost.js';
 import { ReplyError } from '../wire/reply.js';
@@ -14,8 +16,11 @@ export function admitToVhost(
   socket: Socket,
 ): Vhost {
   requireListed?.();
-  if (!access.mayOpen(identity, name))
+  if (!access.mayOpen(identity, name)) {
+    const channel = topology.mapping.wholeVhost(name);
+    clientFor(clients, identity).noteRefusal({ kind: 'queue', access: 'read', channel }, ANY_ACCESS);
     throw new ReplyError(530, `access to vhost '${name}' refused for user '${identity.user}'`);
+  }
   const isNew = name !== '/' && topology.vhosts.known(name) === undefined;
   if (isNew) {
     // A name that is refused anyway is no point of strict mode.
