@@ -5,14 +5,15 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import type { Json } from '../../src/ops/api/responses/json.js';
 import { SingleProcess } from '../../test/support/deployments/single-process.js';
-import { callHttp } from '../client/call-http.js';
 import { listenersOf, requireLoopback } from '../harness/loopback.js';
 import { PRODUCT_FLAGS, productMain, RESULTS, workFolder } from '../harness/paths.js';
 import { reserveCoreForEventLoop } from '../harness/process.js';
+import { askHttp } from './http.js';
 import { Load } from './load.js';
 import { PROTOCOLS } from './protocols.js';
 import { Recorder } from './recorder.js';
 import { checks, minuteLine, type Check } from './report.js';
+import { secure } from './secured.js';
 import { MINUTES_MIN } from './verdict.js';
 
 const HELP = `npm run bench:soak -- [options]
@@ -23,6 +24,7 @@ Runs a steady load on all protocols against one broker, and checks that memory, 
   --rate N      factor for all rates (default 1, which is about 4,000 messages a second). The load generator
                 must stay below one core, so lower it on a slow processor
   --only LIST   parts of the load (default: all): ${Object.keys(PROTOCOLS).join(', ')}
+  --secured     use the configuration of \`polymq secure\`: TLS, logins and the audit log
   --build DIR   run the broker in DIR/dist instead of this checkout's
 `;
 
@@ -37,6 +39,7 @@ interface Options {
   readonly minutes: number;
   readonly rate: number;
   readonly only: readonly string[];
+  readonly isSecured: boolean;
   readonly build: string | undefined;
 }
 
@@ -46,6 +49,7 @@ function readOptions(): Options | undefined {
       minutes: { type: 'string', default: '60' },
       rate: { type: 'string', default: '1' },
       only: { type: 'string', default: Object.keys(PROTOCOLS).join(',') },
+      secured: { type: 'boolean', default: false },
       build: { type: 'string' },
       help: { type: 'boolean', default: false },
     },
@@ -61,20 +65,26 @@ function readOptions(): Options | undefined {
     throw new Error(`--only takes ${Object.keys(PROTOCOLS).join(', ')}, not "${unknown}"`);
   return values.help
     ? undefined
-    : { minutes: positive('minutes'), rate: positive('rate'), only, build: values.build };
+    : {
+        minutes: positive('minutes'),
+        rate: positive('rate'),
+        only,
+        isSecured: values.secured,
+        build: values.build,
+      };
 }
 
 async function addProtocols(load: Load, only: readonly string[]): Promise<void> {
   for (const [name, add] of Object.entries(PROTOCOLS)) if (only.includes(name)) await add(load);
   load.every('metrics scrape', 1 / SCRAPE_SECONDS, () =>
-    callHttp(load.endpoint.port('api'), 'GET', '/metrics'),
+    askHttp(load.endpoint, { listener: 'api', path: '/metrics' }),
   );
   load.every('search for problems', 1 / SCRAPE_SECONDS, () => noteProblems(load));
 }
 
 /** It reads the topology, which the earlier releases have too. */
 async function noteProblems(load: Load): Promise<void> {
-  const answer = await callHttp(load.endpoint.port('api'), 'GET', '/api/v1/topology');
+  const answer = await askHttp(load.endpoint, { listener: 'api', path: '/api/v1/topology' });
   const { nodes, brokerProblems = [] } = JSON.parse(answer) as Json<'Topology'>;
   for (const { name, problems } of [...nodes, { name: 'the broker', problems: brokerProblems }])
     for (const { code, message } of problems) load.problems.set(`${code} of ${name}`, message);
@@ -121,7 +131,7 @@ async function soak(
   return verdict.every(({ result }) => result !== 'NOT MET');
 }
 
-async function main(): Promise<boolean> {
+async function runSoak(): Promise<boolean> {
   const options = readOptions();
   if (options === undefined) {
     console.log(HELP);
@@ -129,27 +139,30 @@ async function main(): Promise<boolean> {
   }
   let abort: (error: Error) => void = () => undefined;
   const interrupted = new Promise<never>((_, reject) => (abort = reject));
-  const store = workFolder('soak');
+  const folder = workFolder('soak');
+  const store = join(folder, 'store');
+  const main = productMain(options.build);
+  const secured = options.isSecured ? secure(main, join(folder, 'etc')) : undefined;
   const deployment = new SingleProcess({
-    program: [...PRODUCT_FLAGS, productMain(options.build)],
-    environment: { ...SETTINGS, STORE_PATH: store },
+    program: [...PRODUCT_FLAGS, main],
+    environment: { ...SETTINGS, ...secured?.settings, STORE_PATH: store },
   });
   const { node } = deployment;
   for (const signal of ['SIGINT', 'SIGTERM'])
     process.on(signal, () => abort(new Error(`Stopped by ${signal}`)));
   process.on('uncaughtException', abort);
-  const load = new Load(node);
+  const load = new Load({ host: node.host, port: node.port, ...secured?.access });
   try {
     await deployment.start();
     return await node.whileAlive(Promise.race([soak({ pid: node.pid!, store }, load, options), interrupted]));
   } finally {
     load.end();
     await deployment.close();
-    rmSync(store, { recursive: true, force: true });
+    rmSync(folder, { recursive: true, force: true });
   }
 }
 
-const hasPassed = await main().catch((error: unknown) => {
+const hasPassed = await runSoak().catch((error: unknown) => {
   console.error(error instanceof Error ? error.message : error);
   return false;
 });

@@ -3,7 +3,7 @@ import { MqttConnection } from '../../../test/support/uniform-clients/mqtt-conne
 import { mqtt } from '../../../test/support/uniform-clients/mqtt.js';
 import { sqs } from '../../../test/support/uniform-clients/sqs.js';
 import { bodyText } from '../../client/body.js';
-import { callHttp } from '../../client/call-http.js';
+import { askHttp } from '../http.js';
 import type { Load } from '../load.js';
 import { addQueue, queueOf, withFields } from '../queues.js';
 
@@ -53,6 +53,6 @@ export async function addRoute(load: Load): Promise<void> {
     send: (_client, _queue, messages, turn) => publisher.send(`routed/${turn}`, messages),
   });
   const route = { name: 'soak', from: 'mqtt.routed/+', to: sqs.channelOf(queueOf('route')) };
-  await callHttp(load.endpoint.port('api'), 'POST', '/api/v1/resources/route', route);
+  await askHttp(load.endpoint, { listener: 'api', path: '/api/v1/resources/route', body: route });
   await sleep(SUBSCRIBE_MS);
 }

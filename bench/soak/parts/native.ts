@@ -1,6 +1,6 @@
 import { eventsStore, native } from '../../../test/support/uniform-clients/native.js';
 import type { NativeClient } from '../../../test/support/protocol-helpers/native-client.js';
-import { callHttp } from '../../client/call-http.js';
+import { askHttp } from '../http.js';
 import type { Load } from '../load.js';
 import { addQueue, addVisitors, WAIT_MS } from '../queues.js';
 
@@ -68,7 +68,7 @@ function addQueries(load: Load, sender: NativeClient, receiver: NativeClient): v
 function addRest(load: Load): void {
   const post = async (path: string, input: object): Promise<{ Messages?: { Body: string }[] | null }> => {
     const request = { ClientID: 'bench', Channel: 'soak.rest', ...input };
-    const text = await callHttp(load.endpoint.port('native-rest'), 'POST', path, request);
+    const text = await askHttp(load.endpoint, { listener: 'native-rest', path, body: request });
     const { is_error: isError, data } = JSON.parse(text);
     if (isError || data.IsError) throw new Error(`${path} failed: ${text}`);
     return data;

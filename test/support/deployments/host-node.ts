@@ -88,7 +88,8 @@ export class HostNode extends BrokerNode {
   }
 }
 
-function readLogin(file: string): Required<Login> {
+/** Reads the administrator's login from an admin.env. */
+export function readLogin(file: string): Required<Login> {
   const text = readFileSync(file, 'utf8');
   const [, user, token] = /POLYMQ_TOKEN=(\w+)~(\w+)/.exec(text) ?? [];
   const signingKey = /sign their requests is (\w+)/.exec(text)?.[1];
