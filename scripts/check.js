@@ -11,11 +11,13 @@ const TSC = 'node node_modules/typescript-native/bin/tsc';
 /** The longest comes first. */
 const CHECKS = {
   // One process, because each would load the types of the whole project.
-  lint: 'node --max-old-space-size=8192 node_modules/eslint/bin/eslint.js .',
+  // With a large heap from the start, it spends less time on garbage collection.
+  lint: 'node --initial-old-space-size=4096 --max-old-space-size=8192 node_modules/eslint/bin/eslint.js .',
   layers:
     'depcruise --config .dependency-cruiser.cjs --output-type err src test bench scripts web && node scripts/check-cycles.js',
   unused: 'knip',
-  types: `${TSC} --noEmit && ${TSC} --noEmit -p web`,
+  // `npm pack` writes declarations, which fails for a type that has no exported name.
+  types: `${TSC} --noEmit --declaration && ${TSC} --noEmit -p web`,
   format: 'oxfmt --check',
 };
 

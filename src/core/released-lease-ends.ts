@@ -4,7 +4,7 @@ import { LEASE_END_CAUSES, marksRedelivery, mayUseUpLimit, type LeaseEnd, type N
 import type { Settlement, SettleRequest } from './queue-types.js';
 import type { WindowRelease, WindowSettleRequest } from './window-types.js';
 
-interface Flags {
+export interface Flags {
   readonly uncounted?: boolean | undefined;
   /** With `uncounted`: a client may have seen the message. */
   readonly wasInterrupted?: boolean | undefined;

@@ -22,13 +22,13 @@ type Handler<Calls extends Call, Context> = (
 ) => Calls['answer'] | Promise<Calls['answer']>;
 
 /** A `BrokerError` reaches the caller with its kind and text. Like the name, the encodings must stay the same in every release. */
-interface Declaration<Calls extends Call> extends ServiceName {
+export interface Declaration<Calls extends Call> extends ServiceName {
   readonly request: Codec<Calls['request']>;
   readonly answer: AnswerCodec<Calls['answer']>;
 }
 
 /** A service that each node answers from its own memory. */
-interface NodeDeclaration<Calls extends Call> extends Declaration<Calls> {
+export interface NodeDeclaration<Calls extends Call> extends Declaration<Calls> {
   readonly target: 'node';
   timeoutMs(request: Calls['request'], asked: 'one' | 'all'): number;
   /** A node may run without the service. Its answer is then undefined, which the types of the answers must allow. */
@@ -36,7 +36,7 @@ interface NodeDeclaration<Calls extends Call> extends Declaration<Calls> {
 }
 
 /** A service that runs on the node that leads a routing target, whichever node calls it. It also works on a single node. */
-interface LeaderDeclaration<Calls extends Call> extends Declaration<Calls> {
+export interface LeaderDeclaration<Calls extends Call> extends Declaration<Calls> {
   readonly target: 'leader';
 }
 
@@ -56,7 +56,7 @@ export function servicesIn(module: object): readonly ServiceName[] {
   return Object.values(module).filter((one): one is Service<Call> => one instanceof Service);
 }
 
-abstract class Service<Calls extends Call> implements ServiceName {
+export abstract class Service<Calls extends Call> implements ServiceName {
   readonly name: string;
   readonly since: Release;
   readonly #declaration: Declaration<Calls>;
@@ -102,7 +102,7 @@ export interface Answers<Answer> {
 
 type Given<Calls extends Call, Request> = Exclude<AnswerTo<Calls, Request>, undefined>;
 
-class NodeService<Calls extends Call> extends Service<Calls> {
+export class NodeService<Calls extends Call> extends Service<Calls> {
   readonly #declaration: NodeDeclaration<Calls>;
 
   constructor(declaration: NodeDeclaration<Calls>) {
@@ -190,7 +190,7 @@ export interface Served<Calls extends Call> {
 /** The type of what a leader's service returns from `serve`. */
 export type ServedBy<S> = S extends LeaderService<infer Calls> ? Served<Calls> : never;
 
-class LeaderService<Calls extends Call> extends Service<Calls> {
+export class LeaderService<Calls extends Call> extends Service<Calls> {
   readonly #declaration: LeaderDeclaration<Calls>;
 
   constructor(declaration: LeaderDeclaration<Calls>) {

@@ -29,6 +29,7 @@ export function openAws(endpoint: Endpoint, signal?: AbortSignal) {
     httpAgent.destroy();
     httpsAgent.destroy();
   });
+  const call: { readonly abortSignal: AbortSignal } = { abortSignal: requests.signal };
   return {
     // With a region, credentials and a defaults mode, the SDK does not look for a metadata server.
     config: {
@@ -44,7 +45,7 @@ export function openAws(endpoint: Endpoint, signal?: AbortSignal) {
       requestHandler: { httpAgent, httpsAgent },
     },
     /** The options of every call. */
-    call: { abortSignal: requests.signal },
+    call,
     cut: lifetime.cut,
   };
 }

@@ -1,7 +1,7 @@
 // Each type that crosses nodes or releases has a table of its fields, so a new field does not compile until it is classified. See docs/adr/0104.
 import { PREVIOUS_RELEASE, type Release } from '../../../core/ports/releases.js';
 
-interface Sent {
+export interface Sent {
   readonly is: 'sent';
   readonly since: Release;
   /** Its name on the wire, if that is another. */
@@ -12,7 +12,7 @@ interface Sent {
   readonly whenIgnored?: string;
 }
 
-interface Local {
+export interface Local {
   readonly is: 'local';
   /** Why the other node does not need it. */
   readonly why: string;
