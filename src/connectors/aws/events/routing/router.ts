@@ -251,14 +251,14 @@ export class Router {
       }));
     if (ruleSet === undefined)
       drop('target-missing', () => {
+        const reason = 'the event bus does not exist; EventBridge accepts such events and discards them';
+        // The search reads every bus, and only a trace shows its result.
+        if (!events.isObserved) return { reason };
         const keys = keysOf(broker.registry.scan(BUS_KIND, ''), ({ key }) => key);
         const suggestion = clients
           .clientOf(senderId, UNKNOWN_HOST)
           .suggest({ typed: bus, keys, channelOf: busChannel });
-        return {
-          reason: 'the event bus does not exist; EventBridge accepts such events and discards them',
-          suggestion,
-        };
+        return { reason, suggestion };
       });
     else if (rules.length === 0)
       drop('unrouted', () => ({
