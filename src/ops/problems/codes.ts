@@ -72,13 +72,14 @@ const OBSTACLE_WORDS = {
 /** Each subscriber of a log reads all of it, so more subscribers do not help. */
 const SPEED_UP_SUBSCRIBER = 'Make that client faster';
 
+const FIXED_LIMIT = 'If the limit cannot be changed, create a larger queue and move the messages there.';
+
 const DROP_ADVICE: Partial<Record<DropReason, string>> = {
   expired: 'Add consumers, or raise the time to live.',
   retention: 'Start or add consumers, or raise the retention.',
   'log-retention': 'Add consumers or make them faster, or raise the retention.',
-  overflow: 'The queue is full. Add consumers, raise its length limit, or give it a dead-letter queue.',
-  'queue-full':
-    'The queue is full, and refuses new messages. A sender that waits for a confirmation is told. Add consumers, or raise its length limit.',
+  overflow: `The queue is full. Add consumers, raise its length limit, or give it a dead-letter queue. ${FIXED_LIMIT}`,
+  'queue-full': `The queue is full, and refuses new messages. A sender that waits for a confirmation is told. Add consumers, or raise its length limit. ${FIXED_LIMIT}`,
   'delivery-limit': "Check the consumer's log, and give the queue a dead-letter queue.",
   'dead-letter-unrouted': 'Bind a queue to its dead-letter exchange.',
   'target-missing':
@@ -99,7 +100,7 @@ const REFUSAL_ADVICE = {
   alarm: 'Drain or purge the longest queues, or give the broker more disk or memory.',
   'storage-quota':
     'Consume or purge the largest of its channels, which may be another one, or raise the quota. QUOTAS_STORAGE lists its channels.',
-  'queue-full': 'Add consumers or make them faster, purge the queue, or raise its length limit.',
+  'queue-full': `Add consumers or make them faster, purge the queue, or raise its length limit. ${FIXED_LIMIT}`,
 };
 
 const CHECK_LOGIN = "Correct that client's credentials, or stop it.";

@@ -107,7 +107,8 @@ describe('SQS queues as resources', () => {
       { kind: 'invalid-argument', message: 'Invalid value for the parameter DelaySeconds.' },
       {
         kind: 'invalid-argument',
-        message: "Cannot change the name of SQS queue 'strict'. Delete it and create it again.",
+        message:
+          "Cannot change the name of SQS queue 'strict'. Delete it and create it again. Deleting it also deletes its messages, so consume or move them first.",
       },
       { kind: 'invalid-argument', message: 'Invalid sqs-queue: name must be text, not a number' },
       { kind: 'not-found', message: "There is no sqs-queue 'missing'." },

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { BrokerError } from '../../../core/errors.js';
 import type { DeclarationStep } from '../declaration-steps.js';
-import { labelOf } from './resource-manager.js';
+import { deletionWarning, labelOf } from './resource-manager.js';
 import type { Actor, ConnectorResources, Definition, Resource } from './resources.js';
 
 const CONFIGURATION: Actor = { client: undefined, senderId: 'configuration' };
@@ -68,6 +68,6 @@ function requireAsDeclared(resource: Resource, declared: Definition): void {
   for (const [field, value] of Object.entries(declared))
     if (value !== undefined && !isDeepStrictEqual(value, definition[field]))
       throw new Error(
-        `${labelOf(resource)} exists with another value of ${field}, which cannot be changed. Delete it, or declare it as it is.`,
+        `${labelOf(resource)} exists with another value of ${field}, which cannot be changed. Delete it, or declare it as it is.${deletionWarning(resource)}`,
       );
 }

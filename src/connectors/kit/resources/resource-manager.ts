@@ -39,6 +39,14 @@ export function labelOf({ type, name }: Resource): string {
   return `${type} '${name}'`;
 }
 
+/** Follows the advice to delete a resource that holds messages. */
+export const DELETION_WARNING = 'Deleting it also deletes its messages, so consume or move them first.';
+
+/** The warning with a space before it, or nothing if the resource only passes messages on. */
+export function deletionWarning({ role, usesLog }: Resource): string {
+  return role === 'queue' || usesLog ? ` ${DELETION_WARNING}` : '';
+}
+
 /** Whether the access rules let the client know of the resource. */
 export function isVisible(resource: Resource, client: Client | undefined): boolean {
   if (client === undefined) return true;
@@ -198,7 +206,10 @@ export class ResourceManager {
     return this.#change(key.kind, async (operations) => {
       const resource = this.get(actor.client, key);
       const refusal = (what: string): BrokerError =>
-        new BrokerError('invalid-argument', `Cannot change ${what}. Delete it and create it again.`);
+        new BrokerError(
+          'invalid-argument',
+          `Cannot change ${what}. Delete it and create it again.${deletionWarning(resource)}`,
+        );
       if (operations.update === undefined) throw refusal(labelOf(resource));
       const { definition: current } = resource.describe();
       const given = { ...changes };

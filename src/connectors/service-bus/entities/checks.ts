@@ -1,3 +1,4 @@
+import { DELETION_WARNING } from '../../kit/resources/resource-manager.js';
 import { ServiceBusError, badArgument } from '../errors.js';
 import { RIGHTS } from './definitions.js';
 import {
@@ -109,5 +110,7 @@ export function checkSettings(
     throw badArgument(`The userMetadata of '${path}' is longer than ${USER_METADATA_LENGTH_MAX} characters.`);
   const changed = FIXED_SETTINGS.find((name) => before !== undefined && before[name] !== settings[name]);
   if (changed !== undefined)
-    throw badArgument(`${fixedSetting(kind, changed)} Delete '${path}' and create it again.`);
+    throw badArgument(
+      `${fixedSetting(kind, changed)} Delete '${path}' and create it again. ${DELETION_WARNING}`,
+    );
 }
