@@ -1,9 +1,10 @@
 import { withoutCc } from '../../../clients/amqp/rabbitmq-differences.js';
 import type { Difference } from '../../suite.js';
-import { mapLines } from '../../views.js';
+import { differingObservers, mapLines } from '../../views.js';
 import { stepsOf, type Step } from '../steps.js';
 import {
   differingQueues,
+  expires,
   has,
   hasSameMessages,
   isConfinedTo,
@@ -138,6 +139,26 @@ export const DEAD_LETTER_DIFFERENCES: readonly Difference<Step>[] = [
           (keys) => keys.includes(queue) && keys.some((key) => key !== queue && usesOwnKeys(key)),
         );
       return isConfinedTo(seen, getsBoth) && hasSameMessages(seen);
+    },
+  },
+  {
+    name: 'a message expires between two rejections that arrive together',
+    reason:
+      'The first rejection frees a consumer, which brings an expired message to the head. RabbitMQ drops it before it reads the second.',
+    documented: 'Messages that are rejected together come before one that then reaches the head and expires',
+    explains(seen) {
+      const byReason = (lines: readonly string[] = []): string =>
+        [true, false]
+          .flatMap((isExpired) => lines.filter((line) => line.includes('reason:S"expired"') === isExpired))
+          .join('\n');
+      return (
+        stepsOf(seen.steps, 'settle').some(({ settlements }) => settlements.length > 1) &&
+        isConfinedTo(seen, (queue) => expires(seen, queue)) &&
+        differingObservers(seen).every(
+          (name) =>
+            name.includes(' from @d') && byReason(seen.reference[name]) === byReason(seen.polymq[name]),
+        )
+      );
     },
   },
   {
