@@ -65,6 +65,7 @@ function takeReady(model: QueueModel, all: readonly Handed[], now: number): Toke
     m.count++;
     m.attempt = delivery.attempt;
     m.wasOut = true;
+    m.hasUnknownHolder = false;
     m.sequence = delivery.sequence;
     expect([text, delivery.receiveCount]).toEqual([text, m.count]);
     expect(delivery.channel).toBe(m.channel);

@@ -22,6 +22,8 @@ export interface ModelMessage {
   sequence: number;
   /** The message was delivered before, so its message group is blocked while it is delayed. */
   wasOut: boolean;
+  /** Its lease began before a restart, and no client has extended it since. */
+  hasUnknownHolder?: boolean;
   /** It was delivered but is not durable yet. */
   early?: boolean;
   readonly bodyBytes: number;
@@ -373,22 +375,29 @@ export class QueueModel {
         this.moveToDeadLetter(m, 'expired');
     }
     for (const [base, messages] of expired)
-      this.requeue(messages, { to: this.settings(base).expiredLeaseTo, delayMs: 0, uncounted: false });
+      this.requeue(messages, {
+        to: this.settings(base).expiredLeaseTo,
+        delayMs: 0,
+        uncounted: false,
+        // A restart never takes the last delivery, also when the lease ends after it.
+        spared: messages.filter((m) => m.hasUnknownHolder === true && this.overLimit(m)),
+      });
   }
 
   /** Requeues messages of one grouped queue together. The overflow is dropped before any receiver is served. */
   requeue(
     messages: readonly ModelMessage[],
-    how: { to: 'origin' | 'tail'; delayMs: number; uncounted: boolean },
+    how: { to: 'origin' | 'tail'; delayMs: number; uncounted: boolean; spared?: readonly ModelMessage[] },
   ): void {
+    const counts = (m: ModelMessage): boolean => !how.uncounted && how.spared?.includes(m) !== true;
     const back: ModelMessage[] = [];
     for (const m of [...messages].sort((a, b) => a.sequence - b.sequence)) {
       if (m.expiresAt > 0 && m.expiresAt <= this.now) this.moveToDeadLetter(m, 'expired');
-      else if (!how.uncounted && this.overLimit(m)) this.moveToDeadLetter(m, 'max-receives');
+      else if (counts(m) && this.overLimit(m)) this.moveToDeadLetter(m, 'max-receives');
       else back.push(m);
     }
     for (const m of back) {
-      if (how.uncounted) m.count = Math.max(0, m.count - 1);
+      if (!counts(m)) m.count = Math.max(0, m.count - 1);
       m.leaseEndsAt = 0;
       if (how.delayMs === 0) continue;
       m.delayedTo = this.now + how.delayMs;

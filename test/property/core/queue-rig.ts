@@ -156,6 +156,7 @@ export abstract class QueueRig {
     for (const [name, settings] of Object.entries(QUEUES)) {
       if (!this.model.queues.has(name)) await this.create(name, settings);
     }
+    for (const m of this.model.messages.values()) m.hasUnknownHolder = m.state === 'inFlight';
     this.model.lookAtAll();
     this.model.land();
     this.model.trim();

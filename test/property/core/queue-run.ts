@@ -297,7 +297,10 @@ export class QueueRun extends QueueRig {
       if (how.kind === 'ack') this.model.remove(m);
       else if (how.kind === 'reject') this.model.moveToDeadLetter(m, 'rejected');
       else if (how.kind === 'move') this.model.move(m, 'dead', 'moved');
-      else m.leaseEndsAt = how.leaseMs > 0 ? this.clock.now() + how.leaseMs : 0;
+      else {
+        m.leaseEndsAt = how.leaseMs > 0 ? this.clock.now() + how.leaseMs : 0;
+        m.hasUnknownHolder = false;
+      }
     }
   }
 
