@@ -25,6 +25,8 @@ const KEPT_ON_PURPOSE = [
   'FIRST_USERS',
   // The same names, where the shortest path to them leads through the key of that WeakMap.
   'part of key (LocalBroker @N) -> value (Map @N)',
+  // Up to 4,096 AMQP names, with the channels that access rules know them by.
+  'QueueChannelMapping.#ruleChannels',
   // Ten minutes of rates, in real time.
   'History.',
   'Object.counters > Object.published',

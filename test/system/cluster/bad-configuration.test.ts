@@ -185,7 +185,7 @@ describe.skipIf(natsMissing !== undefined)('a bad configuration', PATIENTLY, () 
         const result = await others[0].cli('config', '--config', file, '--against-broker');
         return result.code !== 1 && result;
       }, PATIENTLY);
-      const [, reason = ''] = /^polymq: (.+)/.exec(error) ?? [];
+      const [, reason = ''] = /^polymq: (?!warning: )(.+)/m.exec(error) ?? [];
       expect([code, reason === '']).toEqual([2, false]);
       const refused = async (count: number): Promise<void> => {
         const nodes = Array.from({ length: count }, () => cluster.start(quick(values)));
