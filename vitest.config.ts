@@ -63,6 +63,7 @@ const HOST_FAULTS = 'test/cluster-faults/hosts/**/*.test.ts';
 
 /** Small files that take long, the longest first. */
 const LONG = [
+  'system/other-languages/amqp/migration/safeguards',
   'explorer/explorer',
   'system/kits/kits',
   'rights/rights',
@@ -80,7 +81,6 @@ const LONG = [
   'deploy/install/package',
   'deploy/files/image-build',
   'system/other-languages/amqp/migration/migration',
-  'system/other-languages/amqp/migration/safeguards',
   'system/other-languages/amqp/clients',
   'system/other-languages/kafka/clients',
 ].map((name) => `test/${name}.test.ts`);
@@ -99,16 +99,17 @@ const quick = { ...shared, testTimeout: 20_000, hookTimeout: 20_000, sequence: {
 // Hooks delete installed packages, which takes over a minute on a disk that other tests keep syncing.
 const real = { ...shared, testTimeout: 120_000, hookTimeout: 300_000, sequence: { groupOrder: 1 } };
 
-/** Temporary folders in memory spare these the waits for the disk. The journal's tests and the searches for lost messages keep them. */
-const inMemory = { ...real, env: { ...shared.env, ...(TMPDIR !== undefined && { TMPDIR }) } };
-
-/** These tests wait a third of their time and start few processes. Against a cluster, each has three nodes. */
-const clients = {
-  ...inMemory,
+/** These tests wait a third of their time, so a third worker keeps two cores busy. Against a cluster, each has three nodes. */
+const waiting = {
+  ...real,
   maxWorkers: POLYMQ_TEST_CLUSTER === undefined ? 3 : 2,
   sequence: { groupOrder: 2 },
-  isolate: false,
 };
+
+/** Temporary folders in memory spare these the waits for the disk. The journal's tests and the searches for lost messages keep them. */
+const inMemory = { ...waiting, env: { ...shared.env, ...(TMPDIR !== undefined && { TMPDIR }) } };
+
+const clients = { ...inMemory, isolate: false };
 
 /** For projects with tests that measure the heap or the event loop. */
 const asReleased = { execArgv: [] };
@@ -149,11 +150,11 @@ export default defineConfig({
         exclude: [CORE_RULES, ...HEAVY],
         isolate: false,
       },
-      { name: 'system:explorer', ...real, include: ['test/explorer/**/*.test.ts'], exclude: HEAVY },
-      { name: 'system:compare', ...real, include: ['test/compare/**/*.test.ts'], exclude: HEAVY },
+      { name: 'system:explorer', ...waiting, include: ['test/explorer/**/*.test.ts'], exclude: HEAVY },
+      { name: 'system:compare', ...waiting, include: ['test/compare/**/*.test.ts'], exclude: HEAVY },
       {
         name: 'system:disk',
-        ...real,
+        ...waiting,
         include: ['test/crash/**/*.test.ts', TUTORIAL],
         exclude: [ALONE, MOCKED, ...HEAVY],
         isolate: false,

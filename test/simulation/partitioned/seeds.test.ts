@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { withoutStacks } from '../stacks.js';
 import { PartitionedWorld } from './world.js';
-import { repeatAlone, sampled, seedOr } from '../../support/harness/switches.js';
+import { repeatAlone, scaled, seedOr } from '../../support/harness/switches.js';
 
 /** Fewer than with one partition, because each takes a fifth of a second. */
-const SEEDS = sampled(250);
+const SEEDS = scaled(250);
 const SEEDS_MIN = 10;
 const FIRST_SEED = seedOr(1);
 /** A seed that runs alone prints its events. */
