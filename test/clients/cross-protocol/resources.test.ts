@@ -132,7 +132,7 @@ describe('native queues and logs as resources', () => {
     await admin.create(kind, { name: 'jobs' });
     expect(await channelsOf(type)).toEqual(['jobs']);
     expect((await listResources(server(), kind)).map(({ id }) => id)).toEqual(['jobs', 'one']);
-    await expect(admin.update(kind, 'jobs', {})).rejects.toThrow('Cannot change');
+    await expect(admin.update(kind, 'jobs', {})).rejects.toThrow(/Cannot change.* also deletes its messages/);
     await admin.delete(kind, 'jobs');
     expect(await channelsOf(type)).toEqual([]);
     for (const name of ['a b', 'sqs.jobs'])

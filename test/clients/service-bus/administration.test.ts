@@ -82,7 +82,10 @@ describe('the management API', () => {
       userMetadata: undefined,
     });
     await expect(admin.updateQueue({ ...created, requiresSession: true })).rejects.toMatchObject(
-      refusal(400, 'cannot be changed'),
+      refusal(
+        400,
+        "cannot be changed. Delete 'Shop/Orders' and create it again. Deleting it also deletes its messages",
+      ),
     );
     await admin.deleteQueue('shop/orders');
     expect(await admin.queueExists('shop/orders')).toBe(false);

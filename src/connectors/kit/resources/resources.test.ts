@@ -76,7 +76,7 @@ describe('declarations of a kind without updates', () => {
     await declare(resources, FEED);
     const changed = { ...FEED, note: 'second' };
     await expect(declare(resources, changed)).rejects.toThrow(
-      "feeds[0] (a): Feed 'a' exists with another value of note, which cannot be changed",
+      /^feeds\[0] \(a\): Feed 'a' exists with another value of note, which cannot be changed.* also deletes its messages/,
     );
     await expect(declare(resources, changed, true)).resolves.toBeUndefined();
   });

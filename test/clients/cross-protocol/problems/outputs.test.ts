@@ -60,7 +60,10 @@ it('does not show the drops from before a reset', async () => {
   const client = await scene.connect(amqp);
   await client.channel.assertQueue(scene.name, { arguments: { 'x-max-length': 1 } });
   await client.send(scene.name, bodies(2));
-  expect((await scene.step())[0]).toMatchObject({ code: 'messages-dropped' });
+  expect((await scene.step())[0]).toMatchObject({
+    code: 'messages-dropped',
+    advice: expect.stringContaining('If the limit cannot be changed, create a larger queue'),
+  });
   await scene.api.call('POST', 'test/reset', { keepResources: true });
   expect(await scene.step()).toEqual([]);
 });
