@@ -43,6 +43,13 @@ export interface ModelSend {
 
 export type ModelOutcome = 'stored' | 'duplicate' | 'not-found' | 'limit';
 
+/** What counts against a queue's limits, and how many more messages its waiting receivers will take. */
+interface Load {
+  messages: number;
+  bytes: number;
+  demand: number;
+}
+
 /** The queue that a channel belongs to: itself, or the queue of a message group. */
 export function baseOf(channel: string): string {
   const at = channel.indexOf('.g.');
@@ -85,6 +92,8 @@ export class QueueModel {
   readonly dedup = new Map<string, Map<string, { at: number; text: string }>>();
   /** The texts of a channel's ready messages in dispatch order, as last seen in the broker. Overflow drops from the front. */
   order: (channel: string) => readonly string[] = () => [];
+  /** How many messages the receivers that wait at a channel would take now. */
+  demand: (channel: string) => number = () => 0;
 
   constructor(now: number) {
     this.now = now;
@@ -124,16 +133,21 @@ export class QueueModel {
   }
 
   send(batch: readonly ModelSend[], allOrNothing: boolean): ModelOutcome[] {
-    const taken = new Map<string, { messages: number; bytes: number }>();
+    const loads = new Map<string, Load>();
     const outcomes = batch.map((one): ModelOutcome => {
       if (!this.exists(one.channel)) return 'not-found';
-      const before = taken.get(baseOf(one.channel)) ?? { messages: 0, bytes: 0 };
-      if (this.#full(one, before)) {
+      const base = baseOf(one.channel);
+      const load = loads.get(base) ?? this.#loadOf(base);
+      loads.set(base, load);
+      if (this.#full(one, load)) {
         this.#refuse(one);
         return 'limit';
       }
-      const bytes = before.bytes + bodyBytesOf(one);
-      taken.set(baseOf(one.channel), { messages: before.messages + 1, bytes });
+      if (load.demand > 0) load.demand--;
+      else {
+        load.messages++;
+        load.bytes += bodyBytesOf(one);
+      }
       return 'stored';
     });
     if (allOrNothing && outcomes.some((o) => o !== 'stored'))
@@ -154,13 +168,20 @@ export class QueueModel {
     this.moveToDeadLetter(this.#accept(one), 'overflow');
   }
 
-  #full(one: ModelSend, taken: { messages: number; bytes: number }): boolean {
+  /** Messages that waiting receivers will take need no room. They count with the average size. */
+  #loadOf(channel: string): Load {
+    const waiting = this.in(channel).filter((m) => m.state === 'ready' || m.state === 'arriving');
+    const demand = this.demand(channel);
+    const messages = Math.max(waiting.length - demand, 0);
+    const bytes = messages > 0 ? (bytesOf(waiting) * messages) / waiting.length : 0;
+    return { messages, bytes, demand: Math.max(demand - waiting.length, 0) };
+  }
+
+  #full(one: ModelSend, load: Load): boolean {
     const { overflow, maxLength, maxLengthBytes } = this.settings(one.channel);
     if (overflow === 'drop-head') return false;
-    const waiting = this.in(baseOf(one.channel)).filter((m) => m.state === 'ready' || m.state === 'arriving');
-    const bytes = bytesOf(waiting) + taken.bytes + bodyBytesOf(one);
-    const isFull = maxLength > 0 && waiting.length + taken.messages >= maxLength;
-    return isFull || (maxLengthBytes > 0 && bytes > maxLengthBytes);
+    const isFull = maxLength > 0 && load.messages >= maxLength;
+    return isFull || (maxLengthBytes > 0 && load.bytes + bodyBytesOf(one) > maxLengthBytes);
   }
 
   #known(one: ModelSend): boolean {

@@ -26,6 +26,7 @@ const LIMITS = { checkpointEveryBytes: 4096, cleanBelowShare: 0.6, cleanBytesPer
 
 export interface Wait {
   readonly channel: string;
+  readonly max: number;
   readonly abort: AbortController;
   done: boolean;
 }
@@ -58,6 +59,11 @@ export abstract class QueueRig {
   constructor() {
     this.model = new QueueModel(this.clock.now());
     this.model.order = (channel) => (this.seen.ready.get(channel) ?? []).map((seen) => seen.text);
+    this.model.demand = (channel) =>
+      [
+        ...this.waits.filter((one) => one.channel === channel && !one.done).map(({ max }) => max),
+        ...this.consumers.filter((one) => one.channel === channel && !one.gone).map(({ credit }) => credit),
+      ].reduce((sum, wanted) => sum + wanted, 0);
   }
 
   async start(): Promise<void> {

@@ -166,7 +166,7 @@ export class QueueRun extends QueueRig {
 
   protected receive(step: Step & { do: 'receive' }): void {
     const abort = new AbortController();
-    const wait: Wait = { channel: step.channel, abort, done: false };
+    const wait: Wait = { channel: step.channel, max: step.max, abort, done: false };
     const batch = {};
     const exists = this.model.exists(step.channel);
     const done = this.broker
