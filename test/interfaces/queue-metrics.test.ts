@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { RunningBroker } from '../../src/app/index.js';
+import { ManualClock } from '../../src/base/clock.js';
 import type { Broker } from '../../src/core/broker-api.js';
 import { channelName } from '../../src/core/channel-name.js';
 import { MemoryJournal } from '../../src/journal/memory/memory-journal.js';
@@ -119,9 +120,11 @@ describe('metrics for alerts', { timeout: 120_000 }, () => {
 
 describe('a scrape of many queues', { timeout: 120_000 }, () => {
   const QUEUES = 2.5 * QUEUES_WITH_ALERT_SERIES_MAX;
+  // The history also reads every queue, every five seconds. With a clock that stands still, only the scrape does.
+  const startWithoutSampling = (): Promise<RunningBroker> => start({ clock: new ManualClock() });
 
   it('yields to the event loop, covers every queue, and keeps the oldest', async () => {
-    const running = await start();
+    const running = await startWithoutSampling();
     const { broker, testApi } = running;
     await send(broker, 'zzz');
     await testApi?.advance({ advanceMs: HOUR_MS });
@@ -142,7 +145,7 @@ describe('a scrape of many queues', { timeout: 120_000 }, () => {
   });
 
   it('counts no event twice when queues are deleted meanwhile', async () => {
-    const running = await start();
+    const running = await startWithoutSampling();
     const { broker } = running;
     await createQueues(broker, QUEUES);
     const sent = async (): Promise<unknown> => valueOf(await scrape(running), 'message_events_total', 'sent');
