@@ -19,6 +19,6 @@ export function buildCurrentNats(): boolean {
     lookAgain();
     if (status === 0) return true;
   }
-  console.log(`Cannot build NATS ${version}, which needs Go 1.26.`);
+  console.log(`Cannot build NATS ${version}, which needs Go 1.27.`);
   return false;
 }

@@ -13,7 +13,7 @@ const TEST_PROGRAM = join(REPOSITORY, '.cache', 'tools', 'nats', 'nats-server');
 
 const PACKAGE: Package = {
   id: `nats-${VERSION}`,
-  needs: 'Go 1.26 or later',
+  needs: 'Go 1.27 or later',
   install: (folder) => {
     const built = spawnSync(TEST_PROGRAM, ['--version'], { encoding: 'utf8' });
     if (built.status === 0 && built.stdout.trim().endsWith(`v${VERSION}`)) {

@@ -2,6 +2,7 @@ package polymq
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -44,7 +45,7 @@ var hasPaused atomic.Bool
 
 // startProcess waits for the line that the broker prints when it is ready, and decodes it into ready.
 func startProcess(flags []string, ready any) (*process, error) {
-	words := append(append(brokerCommand(), "dev", "--private"), flags...)
+	words := slices.Concat(brokerCommand(), []string{"dev", "--private"}, flags)
 	p := &process{command: exec.Command(words[0], words[1:]...)}
 	p.command.Env = slices.DeleteFunc(os.Environ(), isIgnoredVariable)
 	p.command.Stderr = &p.log
@@ -80,10 +81,7 @@ func startProcess(flags []string, ready any) (*process, error) {
 // brokerCommand bypasses the batch file of the archive for Windows. cmd.exe would misread paths with spaces
 // or ampersands, and killing it would leave the broker running.
 func brokerCommand() []string {
-	name := os.Getenv("POLYMQ_KIT_COMMAND")
-	if name == "" {
-		name = "polymq"
-	}
+	name := cmp.Or(os.Getenv("POLYMQ_KIT_COMMAND"), "polymq")
 	if path, err := exec.LookPath(name); err == nil && strings.EqualFold(filepath.Ext(path), ".cmd") {
 		root := filepath.Dir(filepath.Dir(path))
 		node := filepath.Join(root, "runtime", "node.exe")

@@ -7,7 +7,6 @@ import (
 	"log"
 	"os"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 )
@@ -15,15 +14,15 @@ import (
 func main() {
 	ctx := context.Background()
 	client := sqs.New(sqs.Options{
-		BaseEndpoint: aws.String(env("AWS_ENDPOINT_URL", "http://127.0.0.1:4566")),
+		BaseEndpoint: new(env("AWS_ENDPOINT_URL", "http://127.0.0.1:4566")),
 		Region:       "us-east-1",
 		// Any pair will do, unless the broker was given credentials.
 		Credentials: credentials.NewStaticCredentialsProvider("any", "any", ""),
 	})
 
-	queue, err := client.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: aws.String("example-go")})
+	queue, err := client.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: new("example-go")})
 	check(err)
-	_, err = client.SendMessage(ctx, &sqs.SendMessageInput{QueueUrl: queue.QueueUrl, MessageBody: aws.String("hello from Go")})
+	_, err = client.SendMessage(ctx, &sqs.SendMessageInput{QueueUrl: queue.QueueUrl, MessageBody: new("hello from Go")})
 	check(err)
 
 	got, err := client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: queue.QueueUrl, WaitTimeSeconds: 5})

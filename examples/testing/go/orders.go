@@ -7,7 +7,6 @@ import (
 	"log"
 	"time"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 )
@@ -30,7 +29,7 @@ func (s *Service) Place(ctx context.Context, order Order) error {
 	if err != nil {
 		return err
 	}
-	_, err = s.SQS.SendMessage(ctx, &sqs.SendMessageInput{QueueUrl: s.QueueURL, MessageBody: aws.String(string(body))})
+	_, err = s.SQS.SendMessage(ctx, &sqs.SendMessageInput{QueueUrl: s.QueueURL, MessageBody: new(string(body))})
 	return err
 }
 

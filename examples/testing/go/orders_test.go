@@ -36,13 +36,13 @@ func TestMain(m *testing.M) {
 	defer cancel()
 
 	client := sqs.New(sqs.Options{
-		BaseEndpoint: aws.String(mq.Env["AWS_ENDPOINT_URL"]),
+		BaseEndpoint: new(mq.Env["AWS_ENDPOINT_URL"]),
 		Region:       mq.Env["AWS_REGION"],
 		Credentials: aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
 			return aws.Credentials{AccessKeyID: "test", SecretAccessKey: "test"}, nil
 		}),
 	})
-	queue, err := client.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: aws.String("orders")})
+	queue, err := client.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: new("orders")})
 	if err != nil {
 		log.Fatal(err)
 	}

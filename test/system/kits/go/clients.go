@@ -23,7 +23,7 @@ func produce(brokers, body string) error {
 func sqsClient(env map[string]string) *sqs.Client {
 	keys := aws.Credentials{AccessKeyID: env["AWS_ACCESS_KEY_ID"], SecretAccessKey: env["AWS_SECRET_ACCESS_KEY"]}
 	return sqs.New(sqs.Options{
-		BaseEndpoint:     aws.String(env["AWS_ENDPOINT_URL"]),
+		BaseEndpoint:     new(env["AWS_ENDPOINT_URL"]),
 		Region:           env["AWS_REGION"],
 		Credentials:      aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) { return keys, nil }),
 		RetryMaxAttempts: 1,

@@ -20,7 +20,7 @@ import (
 var ctx = context.Background()
 
 func main() {
-	endpoint := aws.String(os.Getenv("AWS_ENDPOINT_URL"))
+	endpoint := new(os.Getenv("AWS_ENDPOINT_URL"))
 	keys := credentials.NewStaticCredentialsProvider(os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY"), "")
 	queues := sqs.New(sqs.Options{BaseEndpoint: endpoint, Region: "us-east-1", Credentials: keys})
 	topics := sns.New(sns.Options{BaseEndpoint: endpoint, Region: "us-east-1", Credentials: keys})
@@ -38,10 +38,10 @@ func create(queues *sqs.Client, name string, attributes map[string]string) *stri
 func standard(queues *sqs.Client) {
 	url := create(queues, "go", map[string]string{"VisibilityTimeout": "60"})
 	must(queues.SendMessage(ctx, &sqs.SendMessageInput{
-		QueueUrl: url, MessageBody: aws.String("héllo \r\n ☃"),
+		QueueUrl: url, MessageBody: new("héllo \r\n ☃"),
 		MessageAttributes: map[string]types.MessageAttributeValue{
-			"n": {DataType: aws.String("Number"), StringValue: aws.String("1.50")},
-			"b": {DataType: aws.String("Binary.x"), BinaryValue: []byte{0, 1, 255}},
+			"n": {DataType: new("Number"), StringValue: new("1.50")},
+			"b": {DataType: new("Binary.x"), BinaryValue: []byte{0, 1, 255}},
 		},
 	}))
 	message := must(queues.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{
@@ -57,7 +57,7 @@ func standard(queues *sqs.Client) {
 	must(queues.DeleteMessage(ctx, &sqs.DeleteMessageInput{QueueUrl: url, ReceiptHandle: again.ReceiptHandle}))
 	check(len(must(queues.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: url})).Messages) == 0, "empty")
 	batch := must(queues.SendMessageBatch(ctx, &sqs.SendMessageBatchInput{QueueUrl: url, Entries: []types.SendMessageBatchRequestEntry{
-		{Id: aws.String("a"), MessageBody: aws.String("x")}, {Id: aws.String("b"), MessageBody: aws.String("\u0000")},
+		{Id: new("a"), MessageBody: new("x")}, {Id: new("b"), MessageBody: new("\u0000")},
 	}}))
 	check(len(batch.Successful) == 1 && *batch.Failed[0].Code == "InvalidMessageContents" && batch.Failed[0].SenderFault, "batch")
 	attributes := must(queues.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
@@ -66,7 +66,7 @@ func standard(queues *sqs.Client) {
 	check(attributes["ApproximateNumberOfMessages"] == "1", "depth")
 	must(queues.TagQueue(ctx, &sqs.TagQueueInput{QueueUrl: url, Tags: map[string]string{"k": "v"}}))
 	check(must(queues.ListQueueTags(ctx, &sqs.ListQueueTagsInput{QueueUrl: url})).Tags["k"] == "v", "tags")
-	pages := sqs.NewListQueuesPaginator(queues, &sqs.ListQueuesInput{QueueNamePrefix: aws.String("go"), MaxResults: aws.Int32(1)})
+	pages := sqs.NewListQueuesPaginator(queues, &sqs.ListQueuesInput{QueueNamePrefix: new("go"), MaxResults: aws.Int32(1)})
 	found := 0
 	for pages.HasMorePages() {
 		found += len(must(pages.NextPage(ctx)).QueueUrls)
@@ -78,7 +78,7 @@ func standard(queues *sqs.Client) {
 func fifo(queues *sqs.Client) {
 	url := create(queues, "go.fifo", map[string]string{"FifoQueue": "true", "ContentBasedDeduplication": "true"})
 	for _, body := range []string{"1", "2", "2"} {
-		must(queues.SendMessage(ctx, &sqs.SendMessageInput{QueueUrl: url, MessageBody: &body, MessageGroupId: aws.String("g")}))
+		must(queues.SendMessage(ctx, &sqs.SendMessageInput{QueueUrl: url, MessageBody: &body, MessageGroupId: new("g")}))
 	}
 	messages := must(queues.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: url, MaxNumberOfMessages: 10})).Messages
 	check(len(messages) == 2 && *messages[0].Body == "1" && *messages[1].Body == "2", "order")
@@ -87,20 +87,20 @@ func fifo(queues *sqs.Client) {
 
 func refusals(queues *sqs.Client, topics *sns.Client) {
 	var missing *types.QueueDoesNotExist
-	_, err := queues.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: aws.String("nope")})
+	_, err := queues.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: new("nope")})
 	check(errors.As(err, &missing), "QueueDoesNotExist")
 	url := create(queues, "go-refusals", nil)
 	var handle *types.ReceiptHandleIsInvalid
-	_, err = queues.DeleteMessage(ctx, &sqs.DeleteMessageInput{QueueUrl: url, ReceiptHandle: aws.String("garbage")})
+	_, err = queues.DeleteMessage(ctx, &sqs.DeleteMessageInput{QueueUrl: url, ReceiptHandle: new("garbage")})
 	check(errors.As(err, &handle), "ReceiptHandleIsInvalid")
 	var empty *types.EmptyBatchRequest
 	_, err = queues.SendMessageBatch(ctx, &sqs.SendMessageBatchInput{QueueUrl: url, Entries: []types.SendMessageBatchRequestEntry{}})
 	check(errors.As(err, &empty), "EmptyBatchRequest")
 	var exists *types.QueueNameExists
-	_, err = queues.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: aws.String("go-refusals"), Attributes: map[string]string{"DelaySeconds": "7"}})
+	_, err = queues.CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: new("go-refusals"), Attributes: map[string]string{"DelaySeconds": "7"}})
 	check(errors.As(err, &exists), "QueueNameExists")
 	var unknown *snstypes.NotFoundException
-	_, err = topics.Publish(ctx, &sns.PublishInput{TopicArn: aws.String("arn:aws:sns:us-east-1:000000000000:nope"), Message: aws.String("x")})
+	_, err = topics.Publish(ctx, &sns.PublishInput{TopicArn: new("arn:aws:sns:us-east-1:000000000000:nope"), Message: new("x")})
 	check(errors.As(err, &unknown), "NotFound")
 	must(queues.DeleteQueue(ctx, &sqs.DeleteQueueInput{QueueUrl: url}))
 }
@@ -110,14 +110,14 @@ func topic(queues *sqs.Client, topics *sns.Client) {
 	arn := must(queues.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{
 		QueueUrl: url, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameQueueArn},
 	})).Attributes["QueueArn"]
-	made := must(topics.CreateTopic(ctx, &sns.CreateTopicInput{Name: aws.String("go")})).TopicArn
+	made := must(topics.CreateTopic(ctx, &sns.CreateTopicInput{Name: new("go")})).TopicArn
 	subscription := must(topics.Subscribe(ctx, &sns.SubscribeInput{
-		TopicArn: made, Protocol: aws.String("sqs"), Endpoint: &arn,
+		TopicArn: made, Protocol: new("sqs"), Endpoint: &arn,
 		Attributes: map[string]string{"RawMessageDelivery": "true", "FilterPolicy": `{"k":["v"]}`},
 	})).SubscriptionArn
 	for _, value := range []string{"v", "x"} {
 		must(topics.Publish(ctx, &sns.PublishInput{TopicArn: made, Message: &value, MessageAttributes: map[string]snstypes.MessageAttributeValue{
-			"k": {DataType: aws.String("String"), StringValue: &value},
+			"k": {DataType: new("String"), StringValue: &value},
 		}}))
 	}
 	messages := must(queues.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{QueueUrl: url, MaxNumberOfMessages: 10, WaitTimeSeconds: 5})).Messages

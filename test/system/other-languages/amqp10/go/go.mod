@@ -1,10 +1,10 @@
 module polymq/amqp10-tests
 
-go 1.26.0
+go 1.27.0
 
 require github.com/rabbitmq/rabbitmq-amqp-go-client v0.4.0
 
 require (
-	github.com/Azure/go-amqp v1.5.0 // indirect
+	github.com/Azure/go-amqp v1.7.0 // indirect
 	github.com/google/uuid v1.6.0 // indirect
 )

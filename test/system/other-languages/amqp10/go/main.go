@@ -53,7 +53,7 @@ func main() {
 	fmt.Println("unroutable", send("other", "lost"))
 
 	consumer := must(connection.NewConsumer(ctx, "go", nil))
-	for i := 0; i < 2; i++ {
+	for range 2 {
 		delivery := must(consumer.Receive(ctx))
 		check(delivery.Accept(ctx))
 		fmt.Println("received", string(delivery.Message().GetData()), delivery.Message().ApplicationProperties["colour"])

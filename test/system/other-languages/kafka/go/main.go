@@ -77,11 +77,12 @@ func read(group string, count int, poll func(context.Context) kgo.Fetches) {
 		fetches := poll(ctx)
 		check(fetches.Err())
 		for _, record := range fetches.Records() {
-			line := fmt.Sprintf("%s %d %d %s %s", group, record.Partition, record.Offset, record.Key, record.Value)
+			var line strings.Builder
+			fmt.Fprintf(&line, "%s %d %d %s %s", group, record.Partition, record.Offset, record.Key, record.Value)
 			for _, header := range record.Headers {
-				line += fmt.Sprintf(" %s=%s", header.Key, header.Value)
+				fmt.Fprintf(&line, " %s=%s", header.Key, header.Value)
 			}
-			fmt.Println(line)
+			fmt.Println(line.String())
 			count--
 		}
 	}

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
-	"github.com/Azure/azure-sdk-for-go/sdk/azcore/to"
 	sb "github.com/Azure/azure-sdk-for-go/sdk/messaging/azservicebus"
 	"github.com/Azure/azure-sdk-for-go/sdk/messaging/azservicebus/admin"
 	"github.com/Azure/go-amqp"
@@ -93,7 +92,7 @@ func take(receiver interface {
 }
 
 func peek(receiver *sb.Receiver) []*sb.ReceivedMessage {
-	return must(receiver.PeekMessages(ctx, 10, &sb.PeekMessagesOptions{FromSequenceNumber: to.Ptr[int64](1)}))
+	return must(receiver.PeekMessages(ctx, 10, &sb.PeekMessagesOptions{FromSequenceNumber: new(int64(1))}))
 }
 
 func stateOf(message *sb.ReceivedMessage) string {
@@ -119,7 +118,7 @@ func refusal(err error) any {
 
 func batch(queue string) {
 	create(queue, admin.QueueProperties{})
-	check(send(client, queue, "a", sb.Message{Subject: to.Ptr("first"), ApplicationProperties: map[string]any{"count": 7}}))
+	check(send(client, queue, "a", sb.Message{Subject: new("first"), ApplicationProperties: map[string]any{"count": 7}}))
 	sender, receiver := must(client.NewSender(queue, nil)), must(client.NewReceiverForQueue(queue, nil))
 	messages := must(sender.NewMessageBatch(ctx, nil))
 	for _, body := range []string{"b", "c"} {
@@ -148,16 +147,16 @@ func settle(queue string) {
 	check(receiver.DeferMessage(ctx, message, nil))
 	see(stateOf(peek(receiver)[0]))
 	message = must(receiver.ReceiveDeferredMessages(ctx, []int64{*message.SequenceNumber}, nil))[0]
-	check(receiver.DeadLetterMessage(ctx, message, &sb.DeadLetterOptions{Reason: to.Ptr("why"), ErrorDescription: to.Ptr("how")}))
+	check(receiver.DeadLetterMessage(ctx, message, &sb.DeadLetterOptions{Reason: new("why"), ErrorDescription: new("how")}))
 	options := sb.ReceiverOptions{SubQueue: sb.SubQueueDeadLetter, ReceiveMode: sb.ReceiveModeReceiveAndDelete}
 	message = take(must(client.NewReceiverForQueue(queue, &options)))
 	see(string(message.Body), *message.DeadLetterReason, *message.DeadLetterErrorDescription)
 }
 
 func sessions(queue string) {
-	create(queue, admin.QueueProperties{RequiresSession: to.Ptr(true)})
+	create(queue, admin.QueueProperties{RequiresSession: new(true)})
 	for _, body := range []string{"a", "b"} {
-		check(send(client, queue, body, sb.Message{SessionID: to.Ptr("one")}))
+		check(send(client, queue, body, sb.Message{SessionID: new("one")}))
 	}
 	receiver := must(client.AcceptNextSessionForQueue(ctx, queue, nil))
 	see(receiver.SessionID())
@@ -174,7 +173,7 @@ func rules(topic string) {
 	must(manager.CreateSubscription(ctx, topic, "large", nil))
 	must(manager.DeleteRule(ctx, topic, "large", "$Default", nil))
 	must(manager.CreateRule(ctx, topic, "large", &admin.CreateRuleOptions{
-		Name:   to.Ptr("over"),
+		Name:   new("over"),
 		Filter: &admin.SQLFilter{Expression: "count > 5"},
 		Action: &admin.SQLAction{Expression: "SET size = 'L'"},
 	}))
@@ -190,7 +189,7 @@ func rules(topic string) {
 
 func administration(queue string) {
 	properties := must(manager.CreateQueue(ctx, queue, nil)).QueueProperties
-	properties.MaxDeliveryCount = to.Ptr[int32](4)
+	properties.MaxDeliveryCount = new(int32(4))
 	must(manager.UpdateQueue(ctx, queue, properties, nil))
 	for _, body := range []string{"a", "b"} {
 		check(send(client, queue, body, sb.Message{}))
@@ -233,8 +232,8 @@ func transports(queue string) {
 }
 
 func refusals(queue string) {
-	create(queue, admin.QueueProperties{RequiresSession: to.Ptr(true)})
-	create("disabled", admin.QueueProperties{Status: to.Ptr(admin.EntityStatusDisabled)})
+	create(queue, admin.QueueProperties{RequiresSession: new(true)})
+	create("disabled", admin.QueueProperties{Status: new(admin.EntityStatusDisabled)})
 	see(refusal(send(client, "missing", "a", sb.Message{})), refusal(send(client, "disabled", "a", sb.Message{})))
 	see(refusal(send(client, queue, strings.Repeat("a", 300_000), sb.Message{})))
 	for _, text := range []string{connectionString(port, "root", "wrong"), connectionString(port, "listener", "secret")} {
@@ -262,7 +261,7 @@ func main() {
 	trust.RootCAs.AppendCertsFromPEM(must(os.ReadFile(os.Getenv("CA_FILE"))))
 	root := connectionString(port, "root", "secret")
 	client = connect(root+emulator, sb.ClientOptions{})
-	manager = must(admin.NewClientFromConnectionString(root, &admin.ClientOptions{ClientOptions: azcore.ClientOptions{Transport: https}}))
+	manager = must(admin.NewClientFromConnectionString(root, &admin.ClientOptions{Transport: https}))
 	step("batch", batch)
 	step("settle", settle)
 	step("sessions", sessions)

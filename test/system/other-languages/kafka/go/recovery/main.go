@@ -49,5 +49,7 @@ func start(name, secret string, received func([]byte)) func([]byte) error {
 			client.PollFetches(ctx).EachRecord(func(record *kgo.Record) { received(record.Value) })
 		}
 	}()
-	return func(body []byte) error { return client.ProduceSync(ctx, &kgo.Record{Topic: name, Value: body}).FirstErr() }
+	return func(body []byte) error {
+		return client.ProduceSync(ctx, &kgo.Record{Topic: name, Value: body}).FirstErr()
+	}
 }
