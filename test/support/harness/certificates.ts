@@ -1,6 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { generate } from 'selfsigned';
+import {
+  createAuthority,
+  issueCertificate,
+  type ServerFiles,
+} from '../../../src/app/cli/security/certificates.js';
 
 export interface Certificate {
   readonly certificate: string;
@@ -59,6 +64,12 @@ export class TestAuthority {
     });
     return { certificate: made.cert, key: made.private };
   }
+}
+
+/** A certificate for localhost, as `polymq secure` makes it. Python's `ssl` requires key identifiers, which a TestAuthority cannot write. */
+export async function createLocalCertificate(): Promise<ServerFiles> {
+  const now = Date.now();
+  return issueCertificate(await createAuthority(now), { hosts: ['localhost', '127.0.0.1'] }, now);
 }
 
 /** Writes PEM files into a folder; gives their paths. */

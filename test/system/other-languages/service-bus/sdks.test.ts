@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { startServer, urlOf } from '../../../support/broker/server.js';
 import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.js';
-import { TestAuthority, writePems } from '../../../support/harness/certificates.js';
+import { createLocalCertificate, writePems } from '../../../support/harness/certificates.js';
 import { temporaryFolder } from '../../../support/harness/folder.js';
 import { goWithModulesOf, javaWithServiceBus, pythonWithSdk } from '../../../support/harness/foreign.js';
 import { GO_PROGRAMS, PYTHON_SDKS, SERVICE_BUS_JARS } from '../../../support/harness/sdks.js';
@@ -104,8 +104,7 @@ const SDKS: readonly Sdk[] = [
 
 /** Runs the SDK's program against a broker of its own, and resolves with what it saw at each step. */
 async function takeSteps({ found = '', cwd, args }: Sdk): Promise<Map<string, string>> {
-  const authority = await TestAuthority.create();
-  const { certificate, key } = await authority.server();
+  const { authority, certificate, key } = await createLocalCertificate();
   const keys = [
     { name: 'root', key: 'secret' },
     { name: 'listener', key: 'secret', rights: ['Listen' as const] },
@@ -126,7 +125,7 @@ async function takeSteps({ found = '', cwd, args }: Sdk): Promise<Map<string, st
       ...process.env,
       ...BUILD_ENVIRONMENT,
       GOPROXY: 'off',
-      CA_FILE: writePems(folder.path, { ca: authority.certificate }).ca,
+      CA_FILE: writePems(folder.path, { ca: authority }).ca,
       CLOCK_URL: `${urlOf(running, 'api')}/api/v1/test/clock`,
       PORT: String(running.address('service-bus').port),
       AMQP_PORT: String(running.address('amqp').port),
