@@ -1,4 +1,4 @@
-// `npm run generate -- aws`: writes the constraints of botocore's service models, for the operations that Polymq serves. It needs Python with botocore.
+// `npm run generate -- aws`: writes the constraints of botocore's service models, for the operations that Polymq serves. It needs `npm run test:setup`.
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,6 +6,7 @@ import { EVENTBRIDGE_OPERATIONS } from '../src/connectors/aws/events/requests.js
 import { SCHEDULER_OPERATIONS } from '../src/connectors/aws/scheduler/operations/index.js';
 import { SNS_OPERATIONS } from '../src/connectors/aws/sns/operations/index.js';
 import { SQS_OPERATIONS } from '../src/connectors/aws/sqs/operations/index.js';
+import { PYTHON_SDKS } from '../test/support/harness/sdks.js';
 
 interface Reference {
   readonly shape: string;
@@ -82,7 +83,9 @@ class Declarations {
 }
 
 for (const [service, operations] of Object.entries(SERVED)) {
-  const printed = execFileSync('python3', ['-c', PRINT_MODEL, service], { maxBuffer: OUTPUT_BYTES_MAX });
+  const printed = execFileSync(PYTHON_SDKS.aws.python, ['-c', PRINT_MODEL, service], {
+    maxBuffer: OUTPUT_BYTES_MAX,
+  });
   const [version, model] = JSON.parse(printed.toString()) as [string, ServiceModel];
   const declarations = new Declarations(model.shapes);
   const names = [...operations].map(({ name }) => name).sort();

@@ -57,8 +57,10 @@ function installPythonSdk(sdk: PythonSdk): boolean {
 }
 
 function installPython(): boolean {
-  const { kafka, kubemq, mqtt } = PYTHON_SDKS;
-  return (extended ? Object.values(PYTHON_SDKS) : [kafka, kubemq, mqtt]).map(installPythonSdk).every(Boolean);
+  const { aws, kafka, kubemq, mqtt } = PYTHON_SDKS;
+  return (extended ? Object.values(PYTHON_SDKS) : [aws, kafka, kubemq, mqtt])
+    .map(installPythonSdk)
+    .every(Boolean);
 }
 
 function installJars({ project, repository, jars, installed }: typeof JAVA_SDK): boolean {

@@ -1,12 +1,13 @@
 import { execFile, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { program, pythonWith } from '../../support/harness/foreign.js';
+import { program, pythonWith, pythonWithSdk } from '../../support/harness/foreign.js';
 import { freePort } from '../../support/harness/free-port.js';
+import { PYTHON_SDKS } from '../../support/harness/sdks.js';
 import { CREDENTIALS } from './aws-server.js';
 
 const run = promisify(execFile);
-export const boto = pythonWith('boto3');
+export const boto = pythonWithSdk(PYTHON_SDKS.aws);
 /** A boto3 from before SQS had its JSON protocol, such as Debian 12's. */
 export const queryBoto = pythonWith(
   "boto3, botocore.session as s; assert s.Session().get_service_model('sqs').protocol == 'query'",

@@ -1,10 +1,11 @@
 import { spawnSync } from 'node:child_process';
 import { chmodSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { connect } from 'amqplib';
 import { describe, expect, it } from 'vitest';
 import { folderWith, spawnDev } from '../../support/broker/dev.js';
-import { program, pythonWith } from '../../support/harness/foreign.js';
+import { program, pythonWithSdk } from '../../support/harness/foreign.js';
+import { PYTHON_SDKS } from '../../support/harness/sdks.js';
 import { programArguments } from '../../support/broker/process.js';
 
 const deploy = join(import.meta.dirname, '../../../deploy/dev');
@@ -99,7 +100,7 @@ describe.skipIf(process.platform === 'win32')("the dev image's commands", () => 
     );
   });
 
-  it.skipIf(program('aws') === undefined || pythonWith('boto3') !== 'python3')(
+  it.skipIf(program('aws') === undefined || pythonWithSdk(PYTHON_SDKS.aws) === undefined)(
     'run init scripts with the real AWS CLI and boto3',
     async () => {
       const folder = folderWith({
@@ -115,7 +116,11 @@ describe.skipIf(process.platform === 'win32')("the dev image's commands", () => 
           '        print(name, error.response["Error"]["Code"], error.response["ResponseMetadata"]["RetryAttempts"])',
         ].join('\n'),
       });
-      const dev = await spawnDev({ INIT_SCRIPTS_PATH: folder, AWS_EC2_METADATA_DISABLED: 'true' });
+      const dev = await spawnDev({
+        PATH: `${dirname(PYTHON_SDKS.aws.python)}:${process.env['PATH']}`,
+        INIT_SCRIPTS_PATH: folder,
+        AWS_EC2_METADATA_DISABLED: 'true',
+      });
       expect(dev.output()).toContain(`[1.sh] http://localhost:${dev.port('aws')}/000000000000/orders\n`);
       expect(dev.output()).toContain('[2.py] arn:aws:sns:us-east-1:000000000000:events\n');
       for (const name of ['s3', 'dynamodb', 'lambda'])

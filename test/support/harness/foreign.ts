@@ -225,7 +225,8 @@ export function foreignTools(extended: boolean): readonly ForeignTool[] {
       debianPackages: ['mosquitto-clients'],
     },
     { name: 'Mosquitto', found: mosquittoServer(), debianPackages: [] },
-    { name: 'boto3', found: pythonWith('boto3'), debianPackages: ['python3-boto3'] },
+    { name: 'boto3', found: pythonWithSdk(PYTHON_SDKS.aws), debianPackages: [] },
+    { name: "Debian's boto3", found: pythonWith('boto3'), debianPackages: ['python3-boto3'] },
     {
       name: 'kombu over SQS',
       found: pythonWith('boto3, pycurl, kombu.transport.SQS'),

@@ -20,6 +20,7 @@ function pythonSdk(name: string, requirements: string): PythonSdk {
 
 /** Each SDK has its own virtual environment, because their dependencies conflict. */
 export const PYTHON_SDKS = {
+  aws: pythonSdk('python-aws', 'test/clients/aws/requirements.txt'),
   pubsub: pythonSdk('python-pubsub', 'test/clients/gcp/foreign/requirements.txt'),
   kubemq: pythonSdk('python-kubemq', 'test/clients/native/foreign/requirements.txt'),
   otherServices: pythonSdk(

@@ -1,7 +1,8 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { amqpTools, program, pythonWith } from '../../support/harness/foreign.js';
+import { amqpTools, program, pythonWith, pythonWithSdk } from '../../support/harness/foreign.js';
+import { PYTHON_SDKS } from '../../support/harness/sdks.js';
 import { useServer } from '../../support/broker/server.js';
 import { WITH_SDKS } from '../../support/harness/switches.js';
 
@@ -36,8 +37,7 @@ const tsx = (path: string): readonly string[] => [
   join(examples, path),
 ];
 
-function python(module: string, path: string): readonly string[] | undefined {
-  const found = pythonWith(module);
+function python(found: string | undefined, path: string): readonly string[] | undefined {
   return found === undefined ? undefined : [found, join(examples, path)];
 }
 
@@ -52,14 +52,26 @@ const ALL: readonly Example[] = [
     says: 'hello from TypeScript',
     command: tsx(`${protocol}/typescript.ts`),
   })),
-  { name: 'sqs-sns/python.py', says: 'hello from Python', command: python('boto3', 'sqs-sns/python.py') },
+  {
+    name: 'sqs-sns/python.py',
+    says: 'hello from Python',
+    command: python(pythonWithSdk(PYTHON_SDKS.aws), 'sqs-sns/python.py'),
+  },
   {
     name: 'pubsub/python.py',
     says: 'hello from Python',
-    command: python('google.cloud.pubsub_v1', 'pubsub/python.py'),
+    command: python(pythonWithSdk(PYTHON_SDKS.pubsub), 'pubsub/python.py'),
   },
-  { name: 'amqp/python.py', says: 'hello from Python', command: python('pika', 'amqp/python.py') },
-  { name: 'native/python.py', says: 'hello from Python', command: python('json', 'native/python.py') },
+  {
+    name: 'amqp/python.py',
+    says: 'hello from Python',
+    command: python(pythonWith('pika'), 'amqp/python.py'),
+  },
+  {
+    name: 'native/python.py',
+    says: 'hello from Python',
+    command: python(pythonWith('json'), 'native/python.py'),
+  },
   ...(['sqs-sns', 'pubsub', 'native'] as const).map((protocol) => ({
     name: `${protocol}/java`,
     says: 'hello from Java',

@@ -98,7 +98,7 @@ export const PROGRAMS: readonly ClientProgram[] = [
     command: script(pythonWithSdk(PYTHON_SDKS.serviceBus), 'clients.py'),
     clients: signed('servicebuspy'),
   },
-  { name: 'boto3', command: script(pythonWith('boto3'), 'clients.py'), clients: signed('boto3') },
+  { name: 'boto3', command: script(pythonWithSdk(PYTHON_SDKS.aws), 'clients.py'), clients: signed('boto3') },
   { name: 'Bunny', command: script(rubyWith('bunny'), 'clients.rb'), clients: both('bunny') },
   ...both('mosquitto').map((name) => ({
     name,
