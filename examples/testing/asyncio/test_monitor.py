@@ -13,9 +13,8 @@ async def application(polymq_session):
     task = asyncio.create_task(monitor.run(polymq_session.env["MQTT_URL"]))
     await polymq_session.aio.wait_for_consumer("mqtt.freezers/kitchen")
     yield
-    # Before Python 3.12, a call that is just finishing can swallow a cancellation.
-    while task.cancel():
-        await asyncio.wait([task], timeout=1)
+    task.cancel()
+    await asyncio.wait([task])
 
 
 async def report(polymq, *readings):

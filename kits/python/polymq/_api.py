@@ -99,12 +99,13 @@ class Api:
             reader, writer = await asyncio.open_connection(self._address.hostname, self._address.port)
             with closing(writer):
                 writer.write("\r\n".join([*lines, "", ""]).encode() + body)
-                response = await asyncio.wait_for(reader.read(), CALL_SECONDS_MAX)
+                async with asyncio.timeout(CALL_SECONDS_MAX):
+                    response = await reader.read()
             head, separator, content = response.partition(b"\r\n\r\n")
             if not separator:
                 raise ConnectionError("the connection was closed")
             return _read_answer(int(head.split()[1]), content)
-        except (OSError, asyncio.TimeoutError, ValueError) as error:
+        except (OSError, ValueError) as error:
             raise self._no_answer(error) from None
 
     def _encode(self, request: object) -> bytes:

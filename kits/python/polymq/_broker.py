@@ -1,14 +1,12 @@
-from __future__ import annotations
-
 import asyncio
 import json
 import os
 import warnings
 from collections.abc import Mapping, Sequence
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import TYPE_CHECKING, Literal
+from typing import Literal, Self, Unpack
 from urllib.parse import quote
 
 from ._api import Api, emit_warnings, to_fault, to_message, to_query, to_request, to_search, to_trace
@@ -27,9 +25,6 @@ from ._types import (
     Trace,
 )
 from .aio import AsyncBroker
-
-if TYPE_CHECKING:
-    from typing_extensions import Self, Unpack
 
 __tracebackhide__ = True
 
@@ -156,7 +151,7 @@ class Clock:
         self._api.call("POST", "clock", to_request({"advance": seconds}))
 
     def now(self) -> datetime:
-        return datetime.fromtimestamp(self._api.call("GET", "clock")["now"] / 1000, timezone.utc)
+        return datetime.fromtimestamp(self._api.call("GET", "clock")["now"] / 1000, UTC)
 
 
 class Faults:

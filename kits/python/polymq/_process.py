@@ -115,7 +115,7 @@ class Process:
             return {**required, "keepOpen": ready.get("keepOpen")}
         except IndexError:
             reason = f"It was not ready within {START_SECONDS_MAX} seconds.\n"
-        except (ValueError, KeyError, TypeError):
+        except ValueError, KeyError, TypeError:
             reason = lines[0].decode(errors="replace")
         self.stop()
         raise PolymqError(

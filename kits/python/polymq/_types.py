@@ -3,11 +3,11 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import Any, Literal, TypedDict
 
-Duration = float | timedelta
+type Duration = float | timedelta
 """A number stands for seconds."""
 
-Json = dict[str, Any]
-Pairs = Mapping[str, str | float | bool]
+type Json = dict[str, Any]
+type Pairs = Mapping[str, str | float | bool]
 
 
 class PolymqError(Exception):

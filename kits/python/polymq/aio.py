@@ -1,10 +1,8 @@
 """The calls of a broker for asyncio. Get them from its attribute `aio`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
-from datetime import datetime, timezone
-from typing import TYPE_CHECKING, Literal
+from datetime import UTC, datetime
+from typing import Literal, Unpack
 from urllib.parse import quote
 
 from ._api import Api, emit_warnings, to_fault, to_message, to_query, to_request, to_search, to_trace
@@ -21,9 +19,6 @@ from ._types import (
     Search,
     Trace,
 )
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
 
 __tracebackhide__ = True
 
@@ -79,9 +74,7 @@ class AsyncClock:
         await self._api.call_async("POST", "clock", to_request({"advance": seconds}))
 
     async def now(self) -> datetime:
-        return datetime.fromtimestamp(
-            (await self._api.call_async("GET", "clock"))["now"] / 1000, timezone.utc
-        )
+        return datetime.fromtimestamp((await self._api.call_async("GET", "clock"))["now"] / 1000, UTC)
 
 
 class AsyncFaults:

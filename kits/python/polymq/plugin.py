@@ -49,11 +49,13 @@ def pytest_collection_finish(session: pytest.Session) -> None:
         _restore_variables(session.config)
 
 
-@pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_teardown(item: pytest.Item) -> Generator[None, Any, None]:
-    yield
-    if item.config.getini("polymq_env_scope") == "test":
-        _restore_variables(item.config)
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_teardown(item: pytest.Item) -> Generator[None, object, object]:
+    try:
+        return (yield)
+    finally:
+        if item.config.getini("polymq_env_scope") == "test":
+            _restore_variables(item.config)
 
 
 def pytest_runtest_setup(item: pytest.Item) -> None:
@@ -65,9 +67,9 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
             item.stash[_USED] = started
 
 
-@pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
-    report: pytest.TestReport = (yield).get_result()
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    report = yield
     if report.failed and _USED in item.stash:
         report.sections.append(("Polymq", item.stash[_USED].report()))
         try:
@@ -75,6 +77,7 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
         except KeyboardInterrupt:
             # Raised here, it would drop this report, and the summary would show no failure.
             item.session.shouldstop = "Ctrl-C ended the wait after a failure"
+    return report
 
 
 @pytest.fixture(scope="session")

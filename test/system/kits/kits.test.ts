@@ -88,7 +88,7 @@ describe.runIf(CAN_RUN && pythonWithSdk(PYTHON_SDKS.kit))('the Python kit', () =
     const files = ['--no-cache', '--config', join(source, 'ruff.toml'), source, '.'];
     await project.build([tools, '-m', 'ruff', 'check', ...files]);
     await project.build([tools, '-m', 'ruff', 'format', '--diff', ...files]);
-    await project.build([tools, '-m', 'mypy', '--strict', '--python-version=3.10', source]);
+    await project.build([tools, '-m', 'mypy', '--strict', '--python-version=3.15', source]);
   });
 });
 

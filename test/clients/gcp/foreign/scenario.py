@@ -5,7 +5,7 @@ import os
 import queue
 import sys
 from concurrent.futures import TimeoutError as FutureTimeout
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 from google.api_core import exceptions
 from google.cloud import pubsub_v1
@@ -148,7 +148,7 @@ subscriber.create_snapshot(name=snapshot, subscription=subscription)
 seen["drained"] = drain()
 subscriber.seek(request={"subscription": subscription, "snapshot": snapshot})
 seen["snapshot"] = drain()
-subscriber.seek(request={"subscription": subscription, "time": datetime(2020, 1, 1, tzinfo=timezone.utc)})
+subscriber.seek(request={"subscription": subscription, "time": datetime(2020, 1, 1, tzinfo=UTC)})
 seen["replayed"] = drain()
 
 # Schemas.

@@ -4,7 +4,7 @@ import asyncio
 import os
 import traceback
 import urllib.request
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 from azure.core.exceptions import AzureError
 from azure.servicebus import NEXT_AVAILABLE_SESSION, ServiceBusClient, ServiceBusMessage, TransportType, aio
@@ -186,7 +186,7 @@ def asynchronous(queue):
 @step
 def time(queue):
     admin.create_queue(queue)
-    later = datetime.now(timezone.utc) + timedelta(minutes=30)
+    later = datetime.now(UTC) + timedelta(minutes=30)
     with client.get_queue_sender(queue) as sender, client.get_queue_receiver(queue) as receiver:
         cancelled, _ = sender.schedule_messages([ServiceBusMessage("a"), ServiceBusMessage("b")], later)
         sender.cancel_scheduled_messages(cancelled)
