@@ -8,11 +8,12 @@ import { zip } from '../zip.js';
 
 const PROJECT = join(ROOT, 'kits/java');
 const SOURCES = join(PROJECT, 'src/main/java');
-const COPY_DEPENDENCIES = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
+const MAVEN_VERSION_MIN = '3.10';
+const COPY_DEPENDENCIES = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies';
 const JAVAC = [
   'javac',
   '-J-XX:TieredStopAtLevel=1',
-  '--release=17',
+  '--release=25',
   '-g',
   '-parameters',
   '-Xlint:all',
@@ -21,7 +22,7 @@ const JAVAC = [
 
 export const javaKit: PackageStep = {
   name: 'java',
-  missing: () => missingTool('JDK 17 or later', 'javac', 17) ?? missingTool('Maven', 'mvn', 3),
+  missing: () => missingTool('JDK 25 or later', 'javac', 25) ?? missingMaven(),
   async build(folders, runtimes) {
     const bundled = await runtimes();
     const libraries = join(folders.scratch, 'libraries');
@@ -29,6 +30,16 @@ export const javaKit: PackageStep = {
     buildJar(folders, stagePayload(folders.scratch), bundled, libraries);
   },
 };
+
+function missingMaven(): string | undefined {
+  const name = `Maven ${MAVEN_VERSION_MIN} or later`;
+  try {
+    const version = /Apache Maven ([\d.]+)/.exec(runTool(PROJECT, ['mvn', '--version']))?.[1] ?? '';
+    return version.localeCompare(MAVEN_VERSION_MIN, 'en', { numeric: true }) >= 0 ? undefined : name;
+  } catch {
+    return name;
+  }
+}
 
 /** Returns the path of the jar. `libraries` is a folder with the dependencies of kits/java/pom.xml. */
 export function buildJar(

@@ -10,15 +10,6 @@ export async function installJar(project: Project, libraries: string): Promise<s
   const jar = buildJar(project.folders, project.payload, runtimes(), KIT_JARS.build.jars);
   const classPath = ['-cp', ['classes', jar, join(libraries, '*')].join(delimiter)];
   const sources = readdirSync(project.path).filter((name) => name.endsWith('.java'));
-  await project.build([
-    'javac',
-    '-encoding',
-    'UTF-8',
-    '-proc:none',
-    '-d',
-    'classes',
-    ...classPath,
-    ...sources,
-  ]);
+  await project.build(['javac', '-proc:none', '-d', 'classes', ...classPath, ...sources]);
   return [program('java', '')!, ...classPath];
 }

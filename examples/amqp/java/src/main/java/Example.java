@@ -6,7 +6,7 @@ import com.rabbitmq.client.MessageProperties;
 
 /** RabbitMQ's Java client, unchanged. Run: mvn -q compile exec:java */
 public class Example {
-  public static void main(String[] args) throws Exception {
+  void main() throws Exception {
     ConnectionFactory factory = new ConnectionFactory();
     factory.setUri(System.getenv().getOrDefault("AMQP_URL", "amqp://guest:guest@127.0.0.1:5672"));
     try (Connection connection = factory.newConnection(); Channel channel = connection.createChannel()) {
@@ -18,7 +18,7 @@ public class Example {
 
       GetResponse message = channel.basicGet("example-java", false);
       if (message != null) {
-        System.out.println("received: " + new String(message.getBody()));
+        IO.println("received: " + new String(message.getBody()));
         channel.basicAck(message.getEnvelope().getDeliveryTag(), false);
       }
     }

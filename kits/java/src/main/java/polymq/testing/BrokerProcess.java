@@ -56,12 +56,12 @@ final class BrokerProcess {
     // A build tool may hide the tests' output.
     try (var terminal = new FileOutputStream(File.separatorChar == '/' ? "/dev/tty" : "CON")) {
       terminal.write(notice.getBytes(UTF_8));
-    } catch (IOException expected) {
+    } catch (IOException _) {
       // There is no terminal.
     }
     try {
       child.waitFor(((Number) wanted.get("seconds")).longValue(), SECONDS);
-    } catch (InterruptedException error) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
   }
@@ -72,9 +72,9 @@ final class BrokerProcess {
       if (child.waitFor(STOP_SECONDS_MAX, SECONDS)) {
         logReader.join(SECONDS.toMillis(STOP_SECONDS_MAX));
       }
-    } catch (InterruptedException error) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
-    } catch (IOException error) {
+    } catch (IOException _) {
       // The process is killed instead.
     } finally {
       child.destroyForcibly();
@@ -91,9 +91,9 @@ final class BrokerProcess {
         return Json.read(text);
       }
       reason = child.waitFor(STOP_SECONDS_MAX, SECONDS) ? "exit code " + child.exitValue() : "it closed its output";
-    } catch (TimeoutException error) {
+    } catch (TimeoutException _) {
       reason = "it was not ready within " + START_SECONDS_MAX + " seconds";
-    } catch (InterruptedException error) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       reason = "the thread was interrupted";
     } catch (ExecutionException | PolymqException error) {
@@ -110,15 +110,12 @@ final class BrokerProcess {
           log.poll();
         }
       }
-    } catch (IOException error) {
+    } catch (IOException _) {
       // Killing the process closes the stream.
     }
   }
 
   private static Thread startDaemon(Runnable work) {
-    var thread = new Thread(work, "polymq-output");
-    thread.setDaemon(true);
-    thread.start();
-    return thread;
+    return Thread.ofPlatform().name("polymq-output").daemon().start(work);
   }
 }

@@ -23,25 +23,19 @@ final class Json {
   }
 
   static String write(Object value) {
-    if (value == null || value instanceof Boolean || value instanceof Number) {
-      return String.valueOf(value);
-    }
-    if (value instanceof CharSequence || value instanceof Enum || value instanceof UUID) {
-      return value.toString().chars().mapToObj(Json::escape).collect(joining("", "\"", "\""));
-    }
-    if (value instanceof Text raw) {
-      return raw.json();
-    }
-    if (value instanceof Collection<?> items) {
-      return items.stream().map(Json::write).collect(joining(",", "[", "]"));
-    }
-    if (value instanceof Map<?, ?> fields) {
-      return fields.entrySet().stream()
+    return switch (value) {
+      case null -> "null";
+      case Boolean _, Number _ -> value.toString();
+      case CharSequence _, Enum<?> _, UUID _ ->
+          value.toString().chars().mapToObj(Json::escape).collect(joining("", "\"", "\""));
+      case Text(String json) -> json;
+      case Collection<?> items -> items.stream().map(Json::write).collect(joining(",", "[", "]"));
+      case Map<?, ?> fields -> fields.entrySet().stream()
           .map(field -> write(field.getKey().toString()) + ":" + write(field.getValue()))
           .collect(joining(",", "{", "}"));
-    }
-    throw new IllegalArgumentException("A condition cannot hold a " + value.getClass().getTypeName()
-        + ". Use maps, lists, strings, numbers and booleans, or pass JSON text to json().");
+      default -> throw new IllegalArgumentException("A condition cannot hold a " + value.getClass().getTypeName()
+          + ". Use maps, lists, strings, numbers and booleans, or pass JSON text to json().");
+    };
   }
 
   private static String escape(int unit) {

@@ -71,6 +71,7 @@ final class PolymqExtension
     }
   }
 
+  @SuppressWarnings("deprecation") // JUnit 5 lacks computeIfAbsent, which replaces getOrComputeIfAbsent in JUnit 6.
   private static TestBroker broker(ExtensionContext context) {
     if (usesSpring(context)) {
       return SpringSupport.broker(context);
@@ -88,7 +89,7 @@ final class PolymqExtension
       String channel = broker.waitForMessage(Query.anyChannel().event("published").timeout(Duration.ZERO)).channel();
       System.err.println("Polymq: The reset before the first test removes what the application sent to " + channel
           + " at its start. To test those messages, use a class with @PolymqTest(reset = false).");
-    } catch (AssertionError | PolymqException expected) {
+    } catch (AssertionError | PolymqException _) {
       // It has sent nothing, or tracing is off.
     }
   }
