@@ -9,12 +9,12 @@
     <dependency>
       <groupId>com.rabbitmq.client</groupId>
       <artifactId>amqp-client</artifactId>
-      <version>1.5.0</version>
+      <version>1.7.0</version>
     </dependency>
     <dependency>
       <groupId>org.apache.qpid</groupId>
       <artifactId>qpid-jms-client</artifactId>
-      <version>2.9.0</version>
+      <version>2.11.0</version>
     </dependency>
   </dependencies>
 </project>

@@ -14,17 +14,17 @@
     <dependency>
       <groupId>com.squareup.wire</groupId>
       <artifactId>wire-schema-jvm</artifactId>
-      <version>6.4.5</version>
+      <version>7.2.2</version>
     </dependency>
     <dependency>
       <groupId>com.google.protobuf</groupId>
       <artifactId>protobuf-java</artifactId>
-      <version>4.31.1</version>
+      <version>4.37.1</version>
     </dependency>
     <dependency>
       <groupId>com.github.erosb</groupId>
       <artifactId>everit-json-schema</artifactId>
-      <version>1.14.6</version>
+      <version>1.14.8</version>
     </dependency>
   </dependencies>
 </project>
