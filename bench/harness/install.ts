@@ -5,7 +5,7 @@ import { PEERS } from './paths.js';
 
 const INSTALL_MS_MAX = 900_000;
 const ERROR_CHARACTERS_MAX = 300;
-const MAVEN_COPY = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
+const MAVEN_COPY = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies';
 
 /** A program that the benchmark downloads on first use. */
 export interface Package {
@@ -78,7 +78,7 @@ export function mavenPackage(...coordinates: Coordinates): Package {
 </project>\n`;
   return {
     id: coordinates[0].split(':').slice(1).join('-'),
-    needs: 'Java 17 or later and Maven',
+    needs: 'Java 25 and Maven 3.10 or later',
     install: (folder) => {
       writeFileSync(join(folder, 'pom.xml'), project);
       runInstaller(folder, ['mvn', '--batch-mode', '--quiet', MAVEN_COPY, '-DoutputDirectory=lib']);

@@ -12,7 +12,7 @@ export const emulator: Contender = {
   warmUpSeconds: 45,
   isSlowToStart: true,
   absent: () => {
-    if (findProgram('java') === undefined) return 'install Java 17 or later';
+    if (findProgram('java') === undefined) return 'install Java 25 or later';
     return findJar() === undefined ? 'run `gcloud components install pubsub-emulator`' : undefined;
   },
   start,

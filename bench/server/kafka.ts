@@ -15,7 +15,9 @@ const START_SECONDS_MAX = 300;
 const ARTIFACTS = [
   `org.apache.kafka:kafka_2.13:${VERSION}`,
   `org.apache.kafka:kafka-tools:${VERSION}`,
-  'org.slf4j:slf4j-simple:1.7.36',
+  // Kafka's own choice, SLF4J 1.7, would not find this logger.
+  'org.slf4j:slf4j-api:2.0.20',
+  'org.slf4j:slf4j-simple:2.0.20',
 ] as const;
 
 export const PLAIN_LOGIN = 'org.apache.kafka.common.security.plain.PlainLoginModule';
