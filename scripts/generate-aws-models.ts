@@ -43,6 +43,10 @@ const PRINT_MODEL = `
 import json, sys, botocore, botocore.loaders
 print(json.dumps([botocore.__version__, botocore.loaders.Loader().load_service_model(sys.argv[1], 'service-2')]))`;
 const NUMBERS = ['integer', 'long', 'float', 'double'];
+/** AWS's errors list the values of these shapes in another order than its models. */
+const ERROR_ORDERS: Readonly<Record<string, readonly string[]>> = {
+  ApiDestinationHttpMethod: ['HEAD', 'POST', 'PATCH', 'DELETE', 'PUT', 'GET', 'OPTIONS'],
+};
 
 /** Collects one declaration for each shape, after those of the shapes that it uses. */
 class Declarations {
@@ -56,7 +60,9 @@ class Declarations {
   /** Returns the constant's name, or undefined if nothing in the shape is constrained and it is not `isRequired`. */
   declare({ shape: name }: Reference, isRequired: boolean): string | undefined {
     const shape = this.#shapes[name]!;
-    const { min, max, pattern, enum: oneOf, required = [] } = shape;
+    const { min, max, pattern, required = [] } = shape;
+    const order = ERROR_ORDERS[name] ?? [];
+    const oneOf = shape.enum?.toSorted((a, b) => order.indexOf(a) - order.indexOf(b));
     const members = Object.entries(shape.members ?? {}).flatMap(([member, reference]) => {
       const declared = this.declare(reference, required.includes(member));
       return declared === undefined ? [] : `${member}: ${declared}`;

@@ -100,6 +100,12 @@ describe(POINT, () => {
     expect(error?.message).toContain("Value '****' at 'authParameters.basicAuthParameters.password'");
   });
 
+  it("lists an API destination's methods in the order of AWS's error", async () => {
+    const { send } = await start('events', POINT);
+    const { error } = await send('UpdateApiDestination', { Name: 'a', HttpMethod: 'TRACE' });
+    expect(error?.message).toContain('[HEAD, POST, PATCH, DELETE, PUT, GET, OPTIONS]');
+  });
+
   it("accepts the broker's own ARNs, and the attribute names that SQS accepts beyond its model", async () => {
     const events = await start('events', 'all');
     const { Arn } = (await events.send('DescribeEventBus', {})).output;

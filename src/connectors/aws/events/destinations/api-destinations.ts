@@ -9,7 +9,7 @@ import type { Call, ServiceOperation } from '../../shared/calls/operation.js';
 import { optionalText } from '../../shared/calls/input.js';
 import { onDestination, TO_STORE_DESTINATION } from '../access.js';
 import { checked, DESCRIPTION, NAME, secondsOf } from '../constraints.js';
-import { ConnectionArnShape } from '../../models/gen/events.js';
+import { ApiDestinationHttpMethodShape, ConnectionArnShape } from '../../models/gen/events.js';
 import { alreadyExists, invalid, limitExceeded, notFound } from '../../shared/events-errors.js';
 import { destinationResource, eventsArn, readEventsArn } from '../../event-model/events/names.js';
 import { changing, ownEntries, sees } from '../operation.js';
@@ -28,7 +28,6 @@ import type { AwsContext } from '../../shared/context.js';
 const DESTINATIONS_MAX = 3_000;
 const DEFAULT_RATE_PER_SECOND = 300;
 const RATE_PER_SECOND_MAX = 1_000_000;
-const METHOD = { oneOf: ['HEAD', 'POST', 'PATCH', 'DELETE', 'PUT', 'GET', 'OPTIONS'] };
 
 type Destination = Pick<RegistryEntry<DestinationRecord>, 'key' | 'value' | 'version'>;
 
@@ -79,7 +78,7 @@ async function store(call: Call, before: Destination | undefined): Promise<objec
   const { name, arn, ...given } = checked({ ...old, ...call.input }, (the) => ({
     name: the.text('Name', NAME),
     arn: the.text('ConnectionArn', ConnectionArnShape),
-    method: the.text('HttpMethod', METHOD),
+    method: the.text('HttpMethod', ApiDestinationHttpMethodShape),
     endpoint: the.text('InvocationEndpoint', { min: 1, max: 2048 }),
     ratePerSecond:
       the.integer('InvocationRateLimitPerSecond', { min: 1, max: RATE_PER_SECOND_MAX }) ??
