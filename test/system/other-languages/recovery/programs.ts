@@ -4,7 +4,6 @@ import {
   goWithModulesOf,
   javaWith,
   program,
-  pythonWith,
   pythonWithSdk,
   rubyWith,
 } from '../../../support/harness/foreign.js';
