@@ -7,9 +7,10 @@ const BODY_BYTES = 1024;
 
 describe('a topic with ten subscriptions', () => {
   it.each([
-    ['one by one', 1, 500],
-    ['in hundreds', 100, 5000],
-  ])('writes each body once when it is published %s', async (_, batch, count) => {
+    // Each request has its own records for the log and for every subscription.
+    ['one by one', 1, 500, 1.5],
+    ['in hundreds', 100, 5000, 1.3],
+  ])('writes each body once when it is published %s', async (_, batch, count, ratioMax) => {
     const server = await startServer({ connectors: ['gcp'] });
     const clients = connectClients(server.address('gcp').port);
     const written = async (): Promise<number> => {
@@ -37,7 +38,7 @@ describe('a topic with ten subscriptions', () => {
       }
     }
     expect(received).toBe(count * SUBSCRIPTIONS);
-    expect(((await written()) - before) / count / BODY_BYTES).toBeLessThanOrEqual(1.3);
+    expect(((await written()) - before) / count / BODY_BYTES).toBeLessThanOrEqual(ratioMax);
     await clients.close();
     await server.stop();
   });
