@@ -251,11 +251,14 @@ describe('a client that arrives during a deletion', () => {
       if (when === 'before') await publish();
       // Another change is on its way to the disk: the deletion waits for it.
       await under('queue.declare', { ...declaration, queue: `other-${when}` });
-      const deleting = await under('queue.delete', { ...removal, queue, ifEmpty: true });
+      const deletion = { ...removal, queue, ifEmpty: true };
+      // A queue that already has the message refuses at once.
+      const early = when === 'before' ? await (await open()).call(1, 'queue.delete', deletion) : undefined;
+      const deleting = when === 'behind' ? await under('queue.delete', deletion) : undefined;
       if (when === 'behind') await publish();
       goOn();
       expect(await raw.answer()).toBe('basic.ack 1 false');
-      expect(await deleting.answer()).toBe(
+      expect(early ?? (await deleting?.answer())).toBe(
         `CH 406 PRECONDITION_FAILED - queue '${queue}' in vhost '/' not empty [50.40]`,
       );
       expect(await raw.get(queue)).toContain('"m"');
