@@ -1,4 +1,4 @@
-ARG NODE_VERSION=22
+ARG NODE_VERSION=26
 
 # The build runs on the builder's own architecture. Its output is plain JavaScript, which runs on amd64 and arm64 alike.
 FROM --platform=$BUILDPLATFORM node:${NODE_VERSION}-slim AS build

@@ -60,6 +60,8 @@ export default tseslint.config(
       '@typescript-eslint/no-confusing-void-expression': ['error', { ignoreArrowShorthand: true }],
       '@typescript-eslint/restrict-template-expressions': ['error', { allowNumber: true }],
       '@typescript-eslint/no-unused-vars': ['error', { argsIgnorePattern: '^_', varsIgnorePattern: '^_' }],
+      // An annotation is welcome even where TypeScript could infer the type.
+      '@typescript-eslint/no-unnecessary-type-annotations': 'off',
       // Ports are promises; an implementation that has nothing to wait for is still a correct one.
       '@typescript-eslint/require-await': 'off',
       // `for (;;)` and `while (true)` are how a loop with its exit in the middle is written.
@@ -128,6 +130,7 @@ export default tseslint.config(
       '@typescript-eslint/no-unsafe-assignment': 'off',
       '@typescript-eslint/no-unsafe-argument': 'off',
       '@typescript-eslint/no-unsafe-call': 'off',
+      '@typescript-eslint/no-unsafe-never': 'off',
       '@typescript-eslint/no-unsafe-return': 'off',
       '@typescript-eslint/no-unsafe-member-access': 'off',
       '@typescript-eslint/no-empty-function': 'off',

@@ -30,25 +30,11 @@ export default {
   ],
   ignore: ['**/gen/**'],
   // Called by name from scripts, not imported.
-  // `light-my-request` is Fastify's; it is pinned here because its later versions ask for Node.js 22.
-  // `koffi` is optional, and loaded by name.
   // The font is named in a style sheet.
-  // The HCL parser is loaded by its path, in a thread.
-  ignoreDependencies: [
-    '@cdktn/hcl2json',
-    '@fontsource-variable/inter',
-    'dependency-cruiser',
-    'jest',
-    'koffi',
-    'light-my-request',
-    'typescript-native',
-  ],
+  ignoreDependencies: ['@fontsource-variable/inter', 'dependency-cruiser', 'jest', 'typescript-native'],
   // Programs of the machine, looked for before they are used.
   ignoreBinaries: [
     'apt-get',
-    'flock',
-    'go',
-    'java',
     'podman',
     'taskset',
     'epmd',
@@ -58,7 +44,6 @@ export default {
     'ip',
     'systemd-analyze',
     'tc',
-    'mkfifo',
     'wineserver',
     'rabbitmqctl',
     'rabbitmq-diagnostics',

@@ -30,7 +30,6 @@ const shared = {
     METADATA_SERVER_DETECTION: 'none',
     NO_GCE_CHECK: 'true',
     AWS_EC2_METADATA_DISABLED: 'true',
-    AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
     // Tests download nothing: `npm run test:setup` has filled npm's cache.
     npm_config_offline: 'true',
     // If it names a file, each Node.js process parses all root certificates, which takes longer than the rest of its start.

@@ -20,7 +20,7 @@ for (const name of ['amqp10-wire.ts', 'amqp10-links.ts', 'kafka-wire.ts'])
 entryPoints.push(join(root, 'scripts/build-release.ts'), join(root, 'test/support/harness/free-port.ts'));
 entryPoints.push(join(root, 'scripts/formatted.ts'));
 const outdir = join(root, '.cache/bench/build');
-await build({ entryPoints, outdir, outbase: root, format: 'esm', platform: 'node', target: 'node20' });
+await build({ entryPoints, outdir, outbase: root, format: 'esm', platform: 'node', target: 'node26' });
 await stop();
 // scripts/formatted.ts reads it.
 copyFileSync(join(root, '.oxfmtrc.json'), join(outdir, '.oxfmtrc.json'));

@@ -1,12 +1,14 @@
 // `npm run test:extended [-- PART [filters]]`: runs what is too slow for CI. It needs `npm run test:setup -- --extended`.
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
+import { delimiter, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { root } from './compile.js';
 import { formatCounts, parseCounts, report, sum, type Counts } from './counts.js';
+import { PORTABLE_NODE } from './node-builds.js';
+import { isLocalPortable } from './release/node-runtimes.js';
 import { buildForTests, runVitest } from './vitest.js';
 
 /** How a test takes its size from POLYMQ_TEST_SCALE, itself or through a helper. */
@@ -91,7 +93,7 @@ const PARTS: Readonly<Record<string, (args: readonly string[]) => Promise<Counts
   programs: (args) => runScript('test.ts', ['extended', ...args]),
   seeds: (args) => runScaled(false, args),
   cluster: (args) => runScript('test-cluster.ts', ['--short', ...args]),
-  'newest-node': (args) => runScript('test-nodes.ts', ['--newest', ...args]),
+  'kit-node': (args) => runScript('test-kit-node.ts', args),
   arm64: (args) => runScript('test-arm64.ts', args),
   azure: (args) => runScript('../test/system/other-languages/service-bus/vendor/run.ts', ['go', ...args]),
   simulations: (args) => runScaled(true, args),
@@ -103,6 +105,18 @@ const PARTS: Readonly<Record<string, (args: readonly string[]) => Promise<Counts
 const [chosen, ...args] = process.argv.slice(2);
 if (chosen !== undefined && !Object.hasOwn(PARTS, chosen))
   refuse(`Usage: npm run test:extended -- [${Object.keys(PARTS).join('|')}] [filters]`);
+if (
+  !isLocalPortable() &&
+  existsSync(PORTABLE_NODE.path) &&
+  process.execPath !== realpathSync(PORTABLE_NODE.path)
+) {
+  console.log(
+    `This Node.js cannot be packaged, so the suite runs on an official build of ${PORTABLE_NODE.version}.`,
+  );
+  const env = { ...process.env, PATH: [dirname(PORTABLE_NODE.path), process.env['PATH']].join(delimiter) };
+  const again = [...process.execArgv, ...process.argv.slice(1)];
+  process.exit(spawnSync(PORTABLE_NODE.path, again, { env, stdio: 'inherit' }).status ?? 1);
+}
 buildForTests();
 const results: Counts[] = [];
 const summary: string[] = [];
@@ -123,7 +137,7 @@ await inTurn('upgrade', 'programs', 'seeds');
 // These parts often wait, or use only one core.
 await Promise.all([
   inTurn('cluster', 'examples'),
-  inTurn('newest-node', 'arm64', 'azure').then(() => Promise.all([inTurn('simulations'), inTurn('manual')])),
+  inTurn('kit-node', 'arm64', 'azure').then(() => Promise.all([inTurn('simulations'), inTurn('manual')])),
 ]);
 await inTurn('new-seeds');
 console.log([`== ${secondsSince(0)} s in all`, ...summary].join('\n'));

@@ -21,14 +21,14 @@ const PACKAGES = {
   'util-linux': 'unshare',
 };
 const PODMAN_HELPERS = ['/usr/lib/podman', '/usr/libexec/podman'];
-/** Version 12 needs Node.js 22. */
-const TESTCONTAINERS_VERSION = '11.14.0';
-/** This module has no version 11, so it is made to use the library's. */
-const SERVICE_BUS_MODULE_VERSION = '12.1.0';
-const TESTCONTAINERS = [
-  'testcontainers',
-  ...['localstack', 'rabbitmq', 'gcloud', 'kafka'].map((name) => `@testcontainers/${name}`),
-];
+const TESTCONTAINERS = {
+  testcontainers: '12.2.4',
+  '@testcontainers/azureservicebus': '12.1.0',
+  '@testcontainers/gcloud': '12.1.0',
+  '@testcontainers/kafka': '12.2.0',
+  '@testcontainers/localstack': '12.1.0',
+  '@testcontainers/rabbitmq': '12.2.2',
+};
 const CGROUPS = '/sys/fs/cgroup';
 const CLEAN_UP_ATTEMPTS = 25;
 const CLEAN_UP_PAUSE_MS = 200;
@@ -48,17 +48,19 @@ function installTools(): void {
     throw new Error(`These packages are missing: ${missingPackages().join(' ')}`);
 
   mkdirSync(CLIENTS, { recursive: true });
-  const dependencies = {
-    ...Object.fromEntries(TESTCONTAINERS.map((name) => [name, TESTCONTAINERS_VERSION])),
-    '@testcontainers/azureservicebus': SERVICE_BUS_MODULE_VERSION,
-  };
-  const overrides = { testcontainers: TESTCONTAINERS_VERSION };
-  writeFileSync(join(CLIENTS, 'package.json'), JSON.stringify({ private: true, dependencies, overrides }));
+  writeFileSync(
+    join(CLIENTS, 'package.json'),
+    JSON.stringify({ private: true, dependencies: TESTCONTAINERS }),
+  );
   run('npm', ['install', '--no-audit', '--no-fund', '--ignore-scripts', '--loglevel=error'], {
     cwd: CLIENTS,
   });
   if (outputOf('mvn', ['--version']) === '') return;
-  const copy = ['dependency:copy-dependencies', `-DoutputDirectory=${JARS}`];
+  rmSync(JARS, { recursive: true, force: true });
+  const copy = [
+    'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies',
+    `-DoutputDirectory=${JARS}`,
+  ];
   run('mvn', ['--quiet', '--batch-mode', '--file', join(PROJECT, 'test/deploy/image/pom.xml'), ...copy]);
 }
 

@@ -29,12 +29,13 @@ import {
   RELEASE_BEFORE_SHARE_GROUPS,
 } from './build-release.js';
 import { installDebianPackages } from './debian-packages.js';
-import { hasNodeBinaries, NEWEST_NODE, nodeBinary } from './node-binaries.js';
+import { KIT_NODE, PORTABLE_NODE } from './node-builds.js';
+import { isLocalPortable } from './release/node-runtimes.js';
 
 const root = join(import.meta.dirname, '..');
 const { extended } = parseArgs({ options: { extended: { type: 'boolean', default: false } } }).values;
 const STEP_MS_MAX = 600_000;
-const WINDOWS_NODE_VERSION = '20.20.2';
+const WINDOWS_NODE_VERSION = '26.15.0';
 /** The newest release that Go can install as a module. */
 const H2SPEC_VERSION = '2.2.1+incompatible';
 /** Packages of conda-forge, with the command that each brings. */
@@ -108,7 +109,7 @@ function buildH2spec(): void {
   console.log('Cannot build h2spec, which needs Go. The HTTP/2 conformance test will be skipped.');
 }
 
-/** Unpacks npm's package with Node.js for another platform, so that its binary is at `path`. */
+/** Unpacks npm's package with Node.js of another platform or version, so that its binary is at `path`. */
 function installForeignNode(platform: string, version: string, path: string): void {
   if (existsSync(path) || process.platform !== 'linux' || process.arch !== 'x64') return;
   console.log(`Installing Node.js for ${platform} into .cache/tools`);
@@ -163,9 +164,10 @@ if (extended) {
   installDotnet();
   installForeignNode('win-x64', WINDOWS_NODE_VERSION, WINDOWS_NODE);
   installForeignNode('linux-arm64', ARM64_NODE.version, ARM64_NODE.path);
+  installForeignNode('linux-x64', KIT_NODE.version, KIT_NODE.path);
+  if (!isLocalPortable()) installForeignNode('linux-x64', PORTABLE_NODE.version, PORTABLE_NODE.path);
 }
 const isCached = fillNpmCache();
-if (hasNodeBinaries) nodeBinary(NEWEST_NODE);
 const release = buildRelease(RELEASE);
 buildRelease(RELEASE_BEFORE_FINALIZE);
 if (extended) buildRelease(RELEASE_BEFORE_KAFKA);

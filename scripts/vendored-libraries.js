@@ -10,7 +10,7 @@ export const ES_MODULES = [
   '@opentelemetry/exporter-trace-otlp-proto',
   '@opentelemetry/propagator-aws-xray',
   '@opentelemetry/resources',
-  '@opentelemetry/sdk-trace-base',
+  '@opentelemetry/sdk-trace',
 ];
 
 /** Those that it also loads with `require`. Each becomes one file. */

@@ -23,9 +23,9 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
-        with: { node-version: 24, cache: npm }
+        with: { node-version: 26, cache: npm }
       - uses: actions/setup-java@v6
-        with: { distribution: temurin, java-version: 17 }
+        with: { distribution: temurin, java-version: 25 }
       - uses: actions/setup-dotnet@v6
         with: { dotnet-version: 8.0.x }
       - name: Compare the tag with the version

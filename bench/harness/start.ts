@@ -1,5 +1,5 @@
 import { SqsConnection } from '../client/sqs.js';
-import { fauxqs, fauxqsLaunch, fauxqsNode } from '../server/fauxqs.js';
+import { fauxqs, fauxqsLaunch } from '../server/fauxqs.js';
 import { polymqLaunch, SERVE_ALL } from '../server/polymq.js';
 import { launch, type Launch } from '../server/server.js';
 import { compare, Skipped, type Column, type Side } from './comparison.js';
@@ -18,13 +18,11 @@ type Starter = (port: number) => Launch;
 /** Times each server from launch to its first answered SQS request. Polymq must also report every connector ready. */
 export function measureStart({ id }: { readonly id: string }, options: BenchOptions): Promise<Measurement> {
   const absent = wanted(fauxqs, options) ? fauxqs.absent() : 'not wanted';
-  // Much of a start is Node's own, so all servers run on the version that fauxqs needs.
-  const node = absent === undefined ? fauxqsNode() : process.execPath;
   // The warm-up is one start, which fills the file system's cache and the servers' own caches.
   const sideOf = (name: string, starter: Starter): Side => ({
     name,
     warmUpSeconds: 0,
-    takeTurn: async () => timedRun('start', await timeStart(starter, node)),
+    takeTurn: async () => timedRun('start', await timeStart(starter)),
   });
   const startFauxqs: Starter = (port) => {
     if (absent !== undefined) throw new Skipped(absent);
@@ -49,13 +47,12 @@ function polymqStarter(main: string, command: readonly string[]): Starter {
   });
 }
 
-async function timeStart(launchOn: Starter, node: string): Promise<number> {
+async function timeStart(launchOn: Starter): Promise<number> {
   const port = await freePort();
   const usual = launchOn(port);
   let ms = Number.NaN;
   const server = await launch({
     ...usual,
-    command: node,
     ready: async (child) => {
       const ports = await usual.ready(child);
       await pollStart(child, () => answers(port));

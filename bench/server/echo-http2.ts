@@ -1,8 +1,8 @@
-import { createServer } from 'node:http2';
+import { createServer, type ServerHttp2Stream } from 'node:http2';
 
 // The least a gRPC server on node:http2 does: it reads a message, sends it back and ends with a status.
 const server = createServer({ settings: { initialWindowSize: 1 << 20 } });
-server.on('stream', (stream) => {
+server.on('stream', (stream: ServerHttp2Stream) => {
   const chunks: Buffer[] = [];
   stream.on('data', (chunk: Buffer) => chunks.push(chunk));
   stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));

@@ -7,9 +7,6 @@ import { recordVersion } from '../harness/versions.js';
 import { launch, type Contender, type Launch } from './server.js';
 
 const VERSION = '2.8.0';
-/** fauxqs needs Node.js 22.5 or later, so it gets a runtime of its own. */
-const NODE_VERSION = '22.23.5';
-const NODE_PACKAGE = `node-linux-${process.arch}`;
 
 /**
  * The library is used because the fauxqs command logs two lines for each request. fauxqs always asks to listen on
@@ -32,8 +29,14 @@ const PACKAGE: Package = {
   install: (folder) => {
     writeFileSync(join(folder, 'package.json'), '{ "private": true }\n');
     writeFileSync(join(folder, 'start.mjs'), START_SCRIPT);
-    const packages = [`fauxqs@${VERSION}`, `${NODE_PACKAGE}@${NODE_VERSION}`];
-    runInstaller(folder, ['npm', 'install', '--no-audit', '--no-fund', '--ignore-scripts', ...packages]);
+    runInstaller(folder, [
+      'npm',
+      'install',
+      '--no-audit',
+      '--no-fund',
+      '--ignore-scripts',
+      `fauxqs@${VERSION}`,
+    ]);
   },
 };
 
@@ -48,16 +51,12 @@ function contender(name: string, store: 'memory' | 'sqlite'): Contender {
   };
 }
 
-export function fauxqsNode(): string {
-  return join(folderOf(PACKAGE), 'node_modules', NODE_PACKAGE, 'bin', 'node');
-}
-
 export function fauxqsLaunch(port: number, store: 'memory' | 'sqlite'): Launch {
-  recordVersion('fauxqs', `${VERSION} on Node.js ${NODE_VERSION}`);
+  recordVersion('fauxqs', VERSION);
   const cwd = workFolder('fauxqs');
   return {
     name: 'fauxqs',
-    command: fauxqsNode(),
+    command: process.execPath,
     args: [join(folderOf(PACKAGE), 'start.mjs'), String(port), ...(store === 'sqlite' ? [cwd] : [])],
     core: SERVER_CORE,
     cwd,

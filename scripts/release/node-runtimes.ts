@@ -11,7 +11,7 @@ import { unzipFile } from './zip.js';
 export const PLATFORMS = ['linux-x64', 'linux-arm64', 'darwin-x64', 'darwin-arm64', 'win32-x64'];
 
 /** The newest release of an LTS line. */
-export const NODE_DOWNLOADS = 'https://nodejs.org/dist/latest-v24.x/';
+export const NODE_DOWNLOADS = 'https://nodejs.org/dist/latest-v26.x/';
 
 const CHECKSUMS = 'SHASUMS256.txt';
 const DOWNLOAD_MS_MAX = 900_000;

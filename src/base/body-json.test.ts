@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { BODY_JSON_LIMITS, exceededLength, holdParsed, readBodyJson } from './body-json.js';
 import { pruneJson } from './json-scan.js';
@@ -26,9 +26,9 @@ it.each([
   expect(parse).toHaveBeenCalledTimes(parses);
 });
 
-it('prunes exactly the unwanted members of any JSON', () => {
+it('prunes exactly the unwanted members of any JSON', async () => {
   const isWanted = (name: string): boolean => name.length % 2 === 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.jsonValue(), fc.nat(1), (value, indent) => {
       const text = JSON.stringify({ a: value, bb: value, c: value }, null, indent);
       const expected: unknown = JSON.parse(text, function (this: unknown, name, one: unknown) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteReader, ByteWriter, utf8 } from './bytes.js';
 
@@ -31,8 +31,8 @@ function read(bytes: Uint8Array, shape: readonly Value[]): unknown[] {
 }
 
 describe('ByteWriter and ByteReader', () => {
-  it('read back what was written, from a buffer that grows', () => {
-    fc.assert(
+  it('read back what was written, from a buffer that grows', async () => {
+    await fc.assert(
       fc.property(fc.array(value, { maxLength: 30 }), (values) => {
         expect(read(write(values), values)).toEqual(values.map((v) => v.value));
       }),
@@ -58,8 +58,8 @@ describe('ByteWriter and ByteReader', () => {
     }
   });
 
-  it('throw on input that is truncated at any offset', () => {
-    fc.assert(
+  it('throw on input that is truncated at any offset', async () => {
+    await fc.assert(
       fc.property(fc.array(value, { minLength: 1, maxLength: 5 }), fc.nat(), (values, cut) => {
         const bytes = write(values);
         expect(() => read(bytes.subarray(0, cut % bytes.length), values)).toThrow(RangeError);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DeadlineHeap } from './deadline-heap.js';
 
@@ -9,8 +9,8 @@ const step = fc.oneof(
 );
 
 describe('deadline heap', () => {
-  it('behaves like a plain map of deadlines', () => {
-    fc.assert(
+  it('behaves like a plain map of deadlines', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 400, size: 'max' }), (steps) => {
         const heap = new DeadlineHeap();
         const model = new Map<number, number>();

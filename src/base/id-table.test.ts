@@ -1,14 +1,14 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { IdTable } from './id-table.js';
 
 describe('IdTable', () => {
-  it('behaves like a Map whose values are in ascending order of their ids', () => {
+  it('behaves like a Map whose values are in ascending order of their ids', async () => {
     const operation = fc.record({
       id: fc.oneof(fc.nat(30), fc.nat(5000), fc.constantFrom(1023, 1024, 70_000)),
       what: fc.constantFrom('set', 'delete'),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 200 }), (operations) => {
         const table = new IdTable<{ readonly at: number }>();
         const model = new Map<number, { readonly at: number }>();

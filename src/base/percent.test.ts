@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { percentDecode, percentEncode } from './percent.js';
 
@@ -10,8 +10,8 @@ describe('percent codec', () => {
     expect(percentEncode('')).toBe('');
   });
 
-  it('reads back everything it wrote', () => {
-    fc.assert(
+  it('reads back everything it wrote', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), (text) => {
         expect(percentEncode(text)).toMatch(/^[A-Za-z0-9_%-]*$/);
         expect(percentDecode(percentEncode(text))).toBe(text);

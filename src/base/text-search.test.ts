@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { textFinder } from './text-search.js';
 
 describe('textFinder', () => {
-  it('finds what indexOf finds', () => {
+  it('finds what indexOf finds', async () => {
     const run = fc.constantFrom('a', 'b', 'aaaaaaaa', 'abababab', 'é', '😀');
     const text = (maxLength: number) => fc.array(run, { maxLength }).map((runs) => runs.join(''));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.tuple(text(8), text(12), text(12), fc.boolean(), fc.nat(40)),
         ([needle, left, right, isIn, from]) => {

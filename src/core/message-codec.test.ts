@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { ByteWriter } from '../base/bytes.js';
 import type { ChannelName } from './channel-name.js';
@@ -36,8 +36,8 @@ function encode(message: OutgoingMessage): Buffer {
 }
 
 describe('message codec', () => {
-  it('reads back what was written', () => {
-    fc.assert(
+  it('reads back what was written', async () => {
+    await fc.assert(
       fc.property(outgoing, (message) => {
         const view = new MessageView(encode(message), new Map());
         expect(view.id).toBe(message.id ?? mintedId(7, 9));

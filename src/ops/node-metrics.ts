@@ -1,4 +1,4 @@
-import { monitorEventLoopDelay, type IntervalHistogram } from 'node:perf_hooks';
+import { monitorEventLoopDelay, type ELDHistogram } from 'node:perf_hooks';
 import { memoryUsage } from '../base/memory/usage.js';
 import { clusterHealthMetrics } from './cluster-health-metrics.js';
 import type { ClusterPartition, ClusterStatus } from './cluster-status.js';
@@ -8,7 +8,7 @@ import type { MetricName, MetricSet } from './metric-set.js';
 const LOOP_SAMPLE_MS = 40;
 
 /** The monitor for `processMetrics`. The caller disables it when it stops. */
-export function watchEventLoop(): IntervalHistogram {
+export function watchEventLoop(): ELDHistogram {
   const delay = monitorEventLoopDelay({ resolution: LOOP_SAMPLE_MS });
   delay.enable();
   return delay;
@@ -110,7 +110,7 @@ function partitionMetrics(metrics: MetricSet, status: () => ClusterStatus): void
   );
 }
 
-export function processMetrics(metrics: MetricSet, delay: IntervalHistogram, version: string): void {
+export function processMetrics(metrics: MetricSet, delay: ELDHistogram, version: string): void {
   const seconds = (ns: number): number =>
     Number.isFinite(ns) ? Math.max(0, ns / 1e9 - LOOP_SAMPLE_MS / 1e3) : 0;
   metrics.gauge(

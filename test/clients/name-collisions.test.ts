@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../src/base/clock.js';
 import { silentLog } from '../../src/base/log.js';
@@ -71,7 +71,7 @@ describe('pairs of legal names', () => {
   const key = fc.oneof(dotted, fc.constant('long'.repeat(50)));
 
   it('each get their own keyed messages, on one node and in the catalog of a cluster', async () => {
-    const property = fc.asyncProperty(pair, key, fc.boolean(), async (queues, group, occupied) => {
+    const property = fc.property(pair, key, fc.boolean(), async (queues, group, occupied) => {
       const broker = await open();
       const catalog = new Catalog(silentLog);
       const add = async (channel: ChannelName, subChannelMarks: readonly string[]): Promise<void> => {
@@ -97,33 +97,47 @@ describe('pairs of legal names', () => {
     await fc.assert(property, RUNS);
   });
 
-  it.each([true, false])('have different channels in every connector (strict AMQP names: %s)', (strict) => {
-    const owners = new Map<string, string>();
-    const claim = (owner: string, channel: () => string): void => {
-      if (!accepts(channel)) return;
-      expect(owners.get(channel()) ?? owner).toBe(owner);
-      owners.set(channel(), owner);
-    };
-    const mapping = new QueueChannelMapping({ defaultVhost: 'default', strict });
-    const part = fc.constantFrom('a', '.', '%2E', '%', ':delayed', '%3Adelayed', ' ', '%20', 'default', '/');
-    const amqpName = fc.array(part, { minLength: 1, maxLength: 3 }).map((parts) => parts.join(''));
-    claim('SNS confirmations', () => aws.HANDSHAKE_CHANNEL);
-    const property = fc.property(amqpName, amqpName, dotted, word, (vhost, queue, id, name) => {
-      const amqp = (): ChannelName => mapping.channelOf(mapping.vhostSegment(vhost), queue);
-      claim(JSON.stringify([vhost, queue]), amqp);
-      claim(JSON.stringify([vhost, queue, 'delays']), () => delayQueueOf(amqp()));
-      if (accepts(() => gcp.checkNewTopicId(id, id))) claim(`topic ${id}`, () => gcp.topicChannel(id));
-      if (accepts(() => gcp.checkNewSubscriptionId(id, id)))
-        claim(`subscription ${id}`, () => gcp.subscriptionChannel(id));
-      claim(`ledger ${name}`, () => aws.ledgerChannel(`${name}.fifo`));
-      claim(`archive ${name}`, () => aws.archiveChannel(`${name}.fifo`));
-      for (const topic of [name, `${name}.fifo`]) {
-        claim(`replay ${topic}`, () => aws.replayChannel(`${topic}:1234`));
-        claim(`webhook ${topic}`, () => aws.deliveryChannel(`${topic}:1234`));
-      }
-    });
-    fc.assert(property, { ...RUNS, numRuns: 1000 });
-  });
+  it.each([true, false])(
+    'have different channels in every connector (strict AMQP names: %s)',
+    async (strict) => {
+      const owners = new Map<string, string>();
+      const claim = (owner: string, channel: () => string): void => {
+        if (!accepts(channel)) return;
+        expect(owners.get(channel()) ?? owner).toBe(owner);
+        owners.set(channel(), owner);
+      };
+      const mapping = new QueueChannelMapping({ defaultVhost: 'default', strict });
+      const part = fc.constantFrom(
+        'a',
+        '.',
+        '%2E',
+        '%',
+        ':delayed',
+        '%3Adelayed',
+        ' ',
+        '%20',
+        'default',
+        '/',
+      );
+      const amqpName = fc.array(part, { minLength: 1, maxLength: 3 }).map((parts) => parts.join(''));
+      claim('SNS confirmations', () => aws.HANDSHAKE_CHANNEL);
+      const property = fc.property(amqpName, amqpName, dotted, word, (vhost, queue, id, name) => {
+        const amqp = (): ChannelName => mapping.channelOf(mapping.vhostSegment(vhost), queue);
+        claim(JSON.stringify([vhost, queue]), amqp);
+        claim(JSON.stringify([vhost, queue, 'delays']), () => delayQueueOf(amqp()));
+        if (accepts(() => gcp.checkNewTopicId(id, id))) claim(`topic ${id}`, () => gcp.topicChannel(id));
+        if (accepts(() => gcp.checkNewSubscriptionId(id, id)))
+          claim(`subscription ${id}`, () => gcp.subscriptionChannel(id));
+        claim(`ledger ${name}`, () => aws.ledgerChannel(`${name}.fifo`));
+        claim(`archive ${name}`, () => aws.archiveChannel(`${name}.fifo`));
+        for (const topic of [name, `${name}.fifo`]) {
+          claim(`replay ${topic}`, () => aws.replayChannel(`${topic}:1234`));
+          claim(`webhook ${topic}`, () => aws.deliveryChannel(`${topic}:1234`));
+        }
+      });
+      await fc.assert(property, { ...RUNS, numRuns: 1000 });
+    },
+  );
 });
 
 it('a keyed publish reaches the subscription of its own topic', async () => {

@@ -26,13 +26,13 @@ function testSeeds(explorer: Explorer, first: number, count: number): void {
         (ways, i) =>
           ({ do: 'retire', name: `retired_${i}`, ways, ifEmpty, afterMs: [0, -1, 1, -4, 4] }) as const,
       );
-      const failure = await explorer.run({ ...explorer.generate(first), shapes: [], steps });
+      const failure = await explorer.run({ ...(await explorer.generate(first)), shapes: [], steps });
       if (failure) expect.fail(formatFailure(failure));
     },
   );
 
   it.each(seeds(seedOr(first), count))('keeps every message of seed %i', async (seed) => {
-    const failure = await explorer.run(explorer.generate(seed));
+    const failure = await explorer.run(await explorer.generate(seed));
     if (failure) expect.fail(formatFailure(failure));
   });
 }
@@ -49,7 +49,7 @@ describe.skipIf(natsMissing)('a cluster', () => {
       (via, i) => ({ is: 'relay', name: `relay_${i}`, via, to: 'amqp-confirms', prefetch: 20 }) as const,
     );
     const steps = [{ do: 'restart', first: 'clients', traffic }] as const;
-    const failure = await explorer.run({ ...explorer.generate(36), shapes: [], steps });
+    const failure = await explorer.run({ ...(await explorer.generate(36)), shapes: [], steps });
     if (failure) expect.fail(formatFailure(failure));
   });
 });

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { formatScript } from '../support/harness/scripts.js';
 import { Violation, type Verdict } from './compare.js';
 import { Scripts } from './generate/scripts.js';
@@ -76,8 +76,9 @@ export class Explorer {
     this.#faults = options.faults ?? KNOWN_FAULTS;
   }
 
-  generate(seed: number): Script {
-    return this.varied(fc.sample(this.#scripts(seed), { seed, numRuns: 1 })[0]!);
+  async generate(seed: number): Promise<Script> {
+    const [script] = await fc.sample(this.#scripts(seed), { seed, numRuns: 1 });
+    return this.varied(script!);
   }
 
   /** The script with the variations of a seed, if the options ask for any. */
@@ -124,11 +125,12 @@ export class Explorer {
     };
     await removeVariations();
     const first = shortest.script;
-    const property = fc.asyncProperty(
+    const property = fc.property(
       this.#scripts(first.seed),
       async (script) => script !== first && passes(script),
     );
-    await fc.check(property, { examples: [[first]], numRuns: 1 });
+    // The property fails on purpose, and `passes` keeps the shortest failure.
+    await fc.assert(property, { examples: [[first]], numRuns: 1 }).catch(() => undefined);
     if (shortest.script !== first) await removeVariations();
     await this.close();
     return shortest === failure ? failure : ((await this.run(shortest.script)) ?? failure);

@@ -20,7 +20,7 @@ it.each(thinned(SHAPES, 3, 1))(
   async (shape) => {
     let seed = 0;
     while (!hasShape(seed, shape)) seed++;
-    const failure = await explorer.run(explorer.generate(seed));
+    const failure = await explorer.run(await explorer.generate(seed));
     if (failure) expect.fail(formatFailure(failure));
   },
   600_000,

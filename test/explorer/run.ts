@@ -78,17 +78,17 @@ const early = explorers.length > 1 && flags.shape === undefined ? conversationSe
 const waiting = [...early];
 
 /** Each explorer takes all the seeds that share a broker. */
-function* scripts(explorer: Explorer): Generator<Script> {
+async function* scripts(explorer: Explorer): AsyncGenerator<Script> {
   if (flags.replay !== undefined) return yield JSON.parse(readFileSync(flags.replay, 'utf8')) as Script;
   for (;;) {
     const first = nextSeed;
     const limit = (nextSeed += SEEDS_PER_SETUP - (first % SEEDS_PER_SETUP));
     for (let seed = first; seed < limit; seed++) {
       if (early.includes(seed) || (flags.shape !== undefined && !hasShape(seed, flags.shape))) continue;
-      const script = explorer.generate(seed);
+      const script = await explorer.generate(seed);
       yield script;
       while (waiting.length > 0) {
-        const { seed: own, shapes = [], steps, settings } = explorer.generate(waiting.shift()!);
+        const { seed: own, shapes = [], steps, settings } = await explorer.generate(waiting.shift()!);
         yield explorer.varied({ ...script, seed: own, shapes, steps, settings }, seed);
       }
     }
@@ -104,7 +104,7 @@ async function report(explorer: Explorer, found: Failure): Promise<void> {
 }
 
 async function explore(explorer: Explorer): Promise<void> {
-  for (const script of scripts(explorer)) {
+  for await (const script of scripts(explorer)) {
     const failure = await explorer.run(script);
     if (counts.failed > 0 && !flags.keepGoing) return;
     counts[failure ? 'failed' : 'passed']++;

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { isPlainJson } from '../../src/connectors/aws/wire/json-text.js';
 import { parseJsonInput } from '../../src/connectors/aws/wire/json.js';
 
 const piece = fc.constantFrom('a', ' ', '{', '"', '\\', '\\n', '\\u00e9', '\n', 'é', '\u0001', '\u007f');
 
-it('marks a request as plain only if its strings can be sent back in JSON without escaping', () => {
-  fc.assert(
+it('marks a request as plain only if its strings can be sent back in JSON without escaping', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: piece, maxLength: 4 }), (literal) => {
       const request = parseJsonInput(Buffer.from(`{\n"MessageBody":"${literal}"}`));
       if (request === undefined) return;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../src/base/clock.js';
 import { silentLog } from '../../src/base/log.js';
@@ -363,7 +363,7 @@ describe('the journal on a disk that loses its power', () => {
       { timeout: TIMEOUT_MS },
       async () => {
         await fc.assert(
-          fc.asyncProperty(fc.nat(), fc.array(step, { minLength: 1, maxLength: 60 }), (seed, steps) =>
+          fc.property(fc.nat(), fc.array(step, { minLength: 1, maxLength: 60 }), (seed, steps) =>
             check(seed, sync, steps),
           ),
           { numRuns: runs },
@@ -374,7 +374,7 @@ describe('the journal on a disk that loses its power', () => {
 
   it('also with batches so large that they are written side by side', { timeout: TIMEOUT_MS }, async () => {
     await fc.assert(
-      fc.asyncProperty(fc.nat(), fc.array(brokenStep, { minLength: 15, maxLength: 60 }), (seed, steps) =>
+      fc.property(fc.nat(), fc.array(brokenStep, { minLength: 15, maxLength: 60 }), (seed, steps) =>
         check(seed, 'always', steps, 64),
       ),
       { numRuns: Math.ceil(runs / 3) },
@@ -383,7 +383,7 @@ describe('the journal on a disk that loses its power', () => {
 
   it('also when the disk is full at times and syncs fail', { timeout: TIMEOUT_MS }, async () => {
     await fc.assert(
-      fc.asyncProperty(fc.nat(), fc.array(brokenStep, { minLength: 1, maxLength: 60 }), (seed, steps) =>
+      fc.property(fc.nat(), fc.array(brokenStep, { minLength: 1, maxLength: 60 }), (seed, steps) =>
         check(seed, 'always', steps),
       ),
       { numRuns: runs },

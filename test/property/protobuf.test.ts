@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { MalformedMessage, ProtobufReader, TooManyFields } from '../../src/base/protobuf/reader.js';
 import { tagOf } from '../../src/base/protobuf/tags.js';
@@ -12,8 +12,8 @@ function varint(value: number): Uint8Array {
 }
 
 describe('varints', () => {
-  it('are written as protobuf writes them', () => {
-    fc.assert(
+  it('are written as protobuf writes them', async () => {
+    await fc.assert(
       fc.property(fc.nat(Number.MAX_SAFE_INTEGER), (value) => {
         const expected = new BinaryWriter().uint64(BigInt(value)).finish();
         expect(varint(value)).toEqual(expected);
@@ -41,8 +41,8 @@ describe('varints', () => {
     if (value < 2 ** 32) expect(varintLength(value)).toBe(expected.length);
   });
 
-  it('are read with their sign', () => {
-    fc.assert(
+  it('are read with their sign', async () => {
+    await fc.assert(
       fc.property(fc.integer(), (value) => {
         const bytes = new BinaryWriter().int32(value).finish();
         expect(new ProtobufReader(bytes).int32()).toBe(value);
@@ -105,8 +105,8 @@ describe('unknown fields', () => {
     }).toThrow(MalformedMessage);
   });
 
-  it('never makes the reader run past the end, whatever the bytes', () => {
-    fc.assert(
+  it('never makes the reader run past the end, whatever the bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
         const reader = new ProtobufReader(bytes);
         try {
@@ -140,10 +140,10 @@ it('tags join field and wire type', () => {
   expect(tagOf(10, 0)).toBe(80);
 });
 
-it('writes fields as the protobuf library does, at any initial capacity', () => {
+it('writes fields as the protobuf library does, at any initial capacity', async () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'é', '\u0141', '😀'), maxLength: 80, size: 'max' });
   const big = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(40), text, big, fc.maxSafeInteger(), (capacity, string, bigInt, int) => {
       const writer = new ProtobufWriter(capacity);
       writer.int(tagOf(300, 0), int);

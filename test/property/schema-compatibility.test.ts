@@ -2,7 +2,7 @@ import { fromBinary, ScalarType, toBinary, type DescField, type DescMessage } fr
 import { reflect, type ReflectMessage } from '@bufbuild/protobuf/reflect';
 import { Validator } from '@cfworker/json-schema';
 import avro from 'avsc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { LinkedType } from '../../src/connectors/kit/schemas/avro-node.js';
 import { scaled, seedOr } from '../support/harness/switches.js';
@@ -13,9 +13,9 @@ import { protobufPairs } from '../support/schemas/protobuf.js';
 
 const SEED = seedOr(7);
 const PAIRS = {
-  AVRO: fc.sample(avroPairs, { seed: SEED, numRuns: 100 + scaled(500) }),
-  PROTOBUF: fc.sample(protobufPairs, { seed: SEED, numRuns: 100 + scaled(500) }),
-  JSON: fc.sample(jsonSchemaPairs, { seed: SEED, numRuns: 100 + scaled(4_000) }),
+  AVRO: await fc.sample(avroPairs, { seed: SEED, numRuns: 100 + scaled(500) }),
+  PROTOBUF: await fc.sample(protobufPairs, { seed: SEED, numRuns: 100 + scaled(500) }),
+  JSON: await fc.sample(jsonSchemaPairs, { seed: SEED, numRuns: 100 + scaled(4_000) }),
 };
 
 async function compatiblePairs(
@@ -83,7 +83,7 @@ describe(`the schema registry's verdicts (seed ${SEED})`, { timeout: 600_000 }, 
   );
 
   it('lets a compatible Avro schema read the records of the other', async () => {
-    const pairs = fc.sample(plainAvroPairs, { seed: SEED, numRuns: PAIRS.AVRO.length });
+    const pairs = await fc.sample(plainAvroPairs, { seed: SEED, numRuns: PAIRS.AVRO.length });
     for (const pair of await compatiblePairs('AVRO', pairs)) {
       const [reader, writer] = pair.map((text) =>
         avro.Type.forSchema(JSON.parse(text), { wrapUnions: true }),
@@ -107,8 +107,8 @@ describe(`the schema registry's verdicts (seed ${SEED})`, { timeout: 600_000 }, 
         const { oneOf, ...others } = value;
         return { ...others, allOf: [...(others.allOf ?? []), { anyOf: oneOf }] };
       });
-      const read = new Validator(relaxed);
-      const written = new Validator(JSON.parse(writer));
+      const read = new Validator(relaxed, { defaultDraft: '2019-09' });
+      const written = new Validator(JSON.parse(writer), { defaultDraft: '2019-09' });
       const lost = DOCUMENTS.find((one) => !read.validate(one).valid && written.validate(one).valid);
       if (lost !== undefined) failures.push(`${reader} refuses ${JSON.stringify(lost)} of ${writer}`);
     }

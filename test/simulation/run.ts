@@ -28,7 +28,7 @@ try {
     input: join(import.meta.dirname, 'search.ts'),
     platform: 'node',
     plugins: [builtProduct],
-    transform: { target: 'es2022' },
+    transform: { target: 'es2025' },
     output: { file, codeSplitting: false },
   });
   const command = [...LARGE_YOUNG_GENERATION, file, ...process.argv.slice(2)];

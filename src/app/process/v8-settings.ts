@@ -10,11 +10,6 @@ setFlagsFromString('--semi-space-growth-factor=1');
 // After one disk stall, V8 would allocate short-lived objects in the old generation, where they keep messages alive (ADR-0020).
 setFlagsFromString('--no-allocation-site-pretenuring');
 
-/** The bytes of bytecode that a function runs before V8 considers optimizing it. This is a seventh of V8's default. */
-const OPTIMIZE_AFTER_BYTES = 10_000;
-/** From this version on, V8 counts calls instead of bytes. */
-const V8_COUNTS_CALLS_FROM = 12;
-
 /**
  * The least that the old generation may grow between full collections. V8 counts buffers against this allowance and gives a small
  * heap only a few MiB, so a busy broker would have several full collections a second.
@@ -27,7 +22,7 @@ const BUSY_MS = 2000;
 const SMALL_HEAP_BYTES = 16 << 20;
 let collectedAt = -Infinity;
 
-/** The most that Node.js 20 gives each half of the young generation. Node.js 24 would take four times as much. */
+/** The most for each half of the young generation. V8 alone would take several times as much. */
 const SEMI_SPACE_BYTES_MAX = 16 << 20;
 let hasOwnSemiSpaceSize = false;
 let youngGrowthFactor = 1;
@@ -59,15 +54,13 @@ function afterCollection({ detail }: PerformanceEntry & { readonly detail?: { ki
 
 let isServing = false;
 
-/** Call this once the broker serves. From then on the heap grows with the load, and hot functions are optimized early. */
+/** Call this once the broker serves. From then on the heap grows with the load. */
 export function growWithUse(environment: Readonly<Record<string, string | undefined>> = {}): void {
   if (isServing) return;
   isServing = true;
   const nodeFlags = [...process.execArgv, environment['NODE_OPTIONS']].join(' ');
   hasOwnSemiSpaceSize = /--max[-_]semi[-_]space[-_]size/.test(nodeFlags);
   limitYoungGeneration();
-  if (Number.parseInt(process.versions.v8, 10) < V8_COUNTS_CALLS_FROM)
-    setFlagsFromString(`--interrupt-budget=${OPTIMIZE_AFTER_BYTES}`);
   setHeadroom(HEADROOM_BYTES, SMALL_HEAP_BYTES);
   new PerformanceObserver((list) => list.getEntries().forEach(afterCollection)).observe({ type: 'gc' });
 }

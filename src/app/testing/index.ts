@@ -6,10 +6,6 @@ import type { StartTestBroker, TestBroker } from './types.js';
 
 export type * from './types.js';
 
-/** Node 20 adds the symbol to its main realm only, so Jest's sandbox may lack it. Compilers then use this registered symbol. */
-const ASYNC_DISPOSE: typeof Symbol.asyncDispose = ((Symbol as { asyncDispose?: symbol }).asyncDispose ??
-  Symbol.for('Symbol.asyncDispose')) as typeof Symbol.asyncDispose;
-
 /** Starts a broker for tests: dev profile, in memory, on free loopback ports. See docs/testing.md. */
 export const startTestBroker: StartTestBroker = async (options = {}) => {
   // eslint-disable-next-line no-restricted-syntax -- this is the entry point in the tests' process
@@ -74,6 +70,6 @@ export const startTestBroker: StartTestBroker = async (options = {}) => {
     },
     keepOpen: () => keepOpenAfter(undefined),
     stop,
-    [ASYNC_DISPOSE]: stop,
+    [Symbol.asyncDispose]: stop,
   };
 };

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { StepBudget, StepLimitError } from '../step-budget.js';
 import { BoundedRegex, requireRegex } from './bounded-regex.js';
@@ -12,7 +12,7 @@ function nativeOf(source: string, flags: string): RegExp | undefined {
 }
 
 describe('BoundedRegex', () => {
-  it('agrees with RegExp on generated expressions', () => {
+  it('agrees with RegExp on generated expressions', async () => {
     const atom = fc.constantFrom(
       ...String.raw`a b B . \. \d \W [ab] [^a] [] [^] [\]a] ^ $ \b \B é 😀 \x61 \u0062 \p{Lu} \141 \c \k { ] \-`.split(
         ' ',
@@ -38,7 +38,7 @@ describe('BoundedRegex', () => {
       maxLength: 6,
     });
     const texts = fc.array(text, { minLength: 8, maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(expression(2), fc.constantFrom('', 'i', 'su'), texts, (body, flags, samples) => {
         for (const source of [body, `^(?:${body})$`]) {
           const native = nativeOf(source, flags);

@@ -5,7 +5,7 @@ import type { KnownServer } from './server-pool.js';
 import { NO_TLS, offersTls, type TlsPolicy } from './tls.js';
 
 /*
- * Corrects what the options of NATS's client 3.3 cannot:
+ * Corrects what the options of NATS's client 3.4 cannot:
  * - It checks the certificate of a server that is dialled by IP address against the name "localhost".
  * - It stays in plaintext when a greeting has `tls_available: 1` instead of `true`.
  * - It reports a refusal such as "maximum connections exceeded" as a timeout, and leaves the socket open after a timeout.

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeFrame, encodeFrame, type Frame } from './frames.js';
 
@@ -15,8 +15,8 @@ const frame = fc.record({
 }) as fc.Arbitrary<Frame>;
 
 describe('bus frames', () => {
-  it('are decoded unchanged', () => {
-    fc.assert(
+  it('are decoded unchanged', async () => {
+    await fc.assert(
       fc.property(frame, (one) => {
         expect(decodeFrame(encodeFrame(one))).toEqual(one);
       }),

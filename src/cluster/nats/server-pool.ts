@@ -1,9 +1,8 @@
 import type { NatsConnection } from '@nats-io/transport-node';
 
 /*
- * Access to the servers that a NATS connection knows. Version 3.4 of the client offers this as `getServers` and `reconnectToServer`, but
- * depends on a package that asks for Node.js 22, so every install on Node.js 20 would warn. Until the JetStream and KV packages are at 3.5,
- * which supports Node.js 20 again, this file reads the pool of the pinned version 3.3 directly.
+ * Access to the servers that a NATS connection knows. This file uses the client's private pool, because the client calls its
+ * `reconnectToServer` option only after it has waited for the server that it would have chosen itself.
  */
 
 export interface KnownServer {

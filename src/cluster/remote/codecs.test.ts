@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteReader, ByteWriter } from '../../base/bytes.js';
 import type { ChannelName } from '../../core/channel-name.js';
@@ -61,13 +61,13 @@ const message = fc
 const tokens = fc.array(fc.record({ channel, sequence: number, attempt: number }, plain));
 
 describe("the link's codecs decode what they encoded", () => {
-  it('numbers and plain values', () => {
-    fc.assert(
+  it('numbers and plain values', async () => {
+    await fc.assert(
       fc.property(fc.option(number, { nil: undefined }), (value) => {
         expect(trip((w) => writeNumber(w, value), readOptionalNumber)).toBe(value);
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.anything(), (value) => {
         expect(trip((w) => writeValue(w, value), readValue)).toEqual(value);
       }),
@@ -87,17 +87,17 @@ describe("the link's codecs decode what they encoded", () => {
     expect(read).toEqual(list);
   });
 
-  it('messages', () => {
-    fc.assert(
+  it('messages', async () => {
+    await fc.assert(
       fc.property(fc.array(message), (messages) => {
         expect(tripOf(messages)).toEqual(messages);
       }),
     );
   });
 
-  it('copies, with or without their original in the batch', () => {
+  it('copies, with or without their original in the batch', async () => {
     const picks = fc.array(fc.record({ of: fc.nat(2), isCopy: fc.boolean(), channel }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.tuple(message, message, message), picks, (originals, batch) => {
         const messages = batch.map(({ of, isCopy, channel }) => {
           const original = originals[of] as OutgoingMessage;
@@ -124,7 +124,7 @@ describe("the link's codecs decode what they encoded", () => {
     expect(w.length).toBeLessThan(1500);
   });
 
-  it('send options, with `early` only for a numbered call', () => {
+  it('send options, with `early` only for a numbered call', async () => {
     const yes = fc.constant(true);
     const all = {
       createMissing: yes,
@@ -133,7 +133,7 @@ describe("the link's codecs decode what they encoded", () => {
       acks: tokens,
       append: fc.array(message),
     };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.record(all, some), (options: SendOptions) => {
         const read = trip(
           (w, names) => writeSendOptions(w, names, { ...options, early: true }),
@@ -149,7 +149,7 @@ describe("the link's codecs decode what they encoded", () => {
     );
   });
 
-  it('settlements', () => {
+  it('settlements', async () => {
     const settlement = fc.oneof(
       fc.constantFrom({ kind: 'ack' } as const, { kind: 'reject' } as const),
       fc
@@ -161,14 +161,14 @@ describe("the link's codecs decode what they encoded", () => {
       channel.map((to) => ({ kind: 'move', channel: to }) as const),
     );
     const requests = fc.record({ tokens, settlement, durable: fc.boolean(), late: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(requests, (request: SettleRequest) => {
         expect(trip((w, names) => writeSettle(w, names, request), readSettle)).toEqual(request);
       }),
     );
   });
 
-  it('deliveries', () => {
+  it('deliveries', async () => {
     const translators = new Map();
     const rare = fc.oneof(fc.constant(0), fc.integer({ min: 1 }));
     const delivery = fc.record<Delivery>({
@@ -186,7 +186,7 @@ describe("the link's codecs decode what they encoded", () => {
       leaseEndsAt: fc.option(number, { nil: undefined }),
       message: fc.uint8Array().map((payload) => new MessageView(payload, translators)),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(delivery), (deliveries) => {
         const read = trip(
           (w, names) => writeDeliveries(w, deliveries, names),

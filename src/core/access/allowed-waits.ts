@@ -1,4 +1,3 @@
-import { withFields } from '../../base/with-fields.js';
 import type { Broker } from '../broker-api.js';
 import type { AcquiredLock, AcquireRequest } from '../lock-types.js';
 import type { LogSubscription, SubscribeRequest } from '../log-types.js';
@@ -24,7 +23,7 @@ export class AllowedWaits {
   /** Messages that were delivered before access was revoked stay with their receiver. */
   receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
     const poll = (signal: AbortSignal): Promise<readonly Delivery[]> =>
-      this.#broker.receive(withFields(request, { signal }));
+      this.#broker.receive({ ...request, signal });
     return this.#wait(request, poll, (deliveries) => deliveries.length === 0);
   }
 
@@ -32,7 +31,7 @@ export class AllowedWaits {
     const { groupLocks } = this.#broker;
     return this.#wait(
       request,
-      (signal) => groupLocks.acquire(withFields(request, { signal })),
+      (signal) => groupLocks.acquire({ ...request, signal }),
       (lock) => lock === undefined,
     );
   }

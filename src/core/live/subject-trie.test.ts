@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isWild, patternProblem, SubjectTrie } from './subject-trie.js';
 
@@ -25,8 +25,8 @@ const pattern = fc
   .map(([tokens, rest]) => [...tokens, ...(rest ? ['>'] : [])].join('.'));
 
 describe('SubjectTrie', () => {
-  it('finds what a naive matcher finds, while patterns come and go', () => {
-    fc.assert(
+  it('finds what a naive matcher finds, while patterns come and go', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.boolean(), pattern), { maxLength: 30 }),
         fc.array(subject, { minLength: 1, maxLength: 10 }),

@@ -1,15 +1,15 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EventIndex } from './event-index.js';
 
 describe('event index', () => {
-  it('behaves like an array of positions that starts at a given sequence number', () => {
+  it('behaves like an array of positions that starts at a given sequence number', async () => {
     const step = fc.oneof(
       { weight: 6, arbitrary: fc.tuple(fc.constant('push' as const), fc.integer({ min: 1, max: 3000 })) },
       { weight: 2, arbitrary: fc.tuple(fc.constant('trim' as const), fc.nat(100)) },
       { weight: 1, arbitrary: fc.tuple(fc.constant('truncate' as const), fc.nat(100)) },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 50 }), fc.array(step), (start, steps) => {
         const index = new EventIndex();
         index.startAt(start);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BrokerError } from '../errors.js';
 import { World, expand, lease, log, on, queue, turn } from '../../../test/support/core/rewinding.js';
@@ -205,7 +205,7 @@ describe('rewinding a queue', () => {
     'leaves exactly what was asked for, whatever came before: slices of %i',
     async (most) => {
       await fc.assert(
-        fc.asyncProperty(fc.array(step, { maxLength: 25 }), async (steps) => {
+        fc.property(fc.array(step, { maxLength: 25 }), async (steps) => {
           const world = await new World({ ...TINY_PAGES, rewindSliceMax: most }).open();
           const bodies: string[] = [];
           let held = new Set<number>();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { World, ended, lease, log, numbered, on, queue, turn } from '../../../test/support/core/rewinding.js';
 
@@ -136,7 +136,7 @@ describe('a wide rewind', () => {
 
   it('is applied completely or not at all, whenever the power fails', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.record({
           keys: fc.array(fc.constantFrom('', 'a', 'b', '-'), { minLength: 10, maxLength: 60 }),
           settled: fc.nat(20),

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ENTRY_HEADER_BYTES } from '../ports/journal.js';
 import { EntryWriter } from './entry-writer.js';
 import { LiveExtents } from './live-extents.js';
 
 describe('entry writer', () => {
-  it('builds entries whose bytes stay, whatever is written afterwards', () => {
-    fc.assert(
+  it('builds entries whose bytes stay, whatever is written afterwards', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.uint8Array({ maxLength: 400 }), fc.nat(50), fc.boolean())),
         (entries) => {
@@ -45,9 +45,9 @@ describe('entry writer', () => {
 });
 
 describe('live extents', () => {
-  it('count what is referred to, by extent', () => {
+  it('count what is referred to, by extent', async () => {
     const change = fc.tuple(fc.nat(999), fc.integer({ min: 1, max: 50 }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change), fc.nat(), (changes, gone) => {
         const live = new LiveExtents(100);
         const model = new Map<number, number>();

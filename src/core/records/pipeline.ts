@@ -1,4 +1,3 @@
-import { withFields } from '../../base/with-fields.js';
 import { BrokerError, shuttingDown } from '../errors.js';
 import { ENTRY_HEADER_BYTES, type Journal, type JournalListener, type Position } from '../ports/journal.js';
 import { EntryWriter } from './entry-writer.js';
@@ -180,7 +179,7 @@ export class Pipeline implements JournalListener {
     enqueued: Omit<Lasting, 'entry' | 'synced'> & { readonly synced?: boolean },
   ): void {
     this.#writeLost();
-    this.#lasting(withFields(enqueued, { entry: writer.take(), synced: enqueued.synced ?? true }));
+    this.#lasting({ ...enqueued, entry: writer.take(), synced: enqueued.synced ?? true });
   }
 
   /** Ends the open entry of `writer`. A small one is copied into `main`'s arena to keep writes contiguous. */

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteWriter } from '../../base/bytes.js';
 import { writeBatch } from './batch-codec.js';
@@ -348,8 +348,8 @@ const cases: fc.Arbitrary<Case>[] = [
 ];
 
 describe('records', () => {
-  it('of every kind are read back, one after the other', () => {
-    fc.assert(
+  it('of every kind are read back, one after the other', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.oneof(...cases), { maxLength: 20 }), (records) => {
         const w = new ByteWriter();
         beginWithCopied(w);
@@ -364,8 +364,8 @@ describe('records', () => {
     );
   });
 
-  it('that are truncated or unknown are refused', () => {
-    fc.assert(
+  it('that are truncated or unknown are refused', async () => {
+    await fc.assert(
       fc.property(fc.oneof(...cases), fc.nat(), ({ write }, cut) => {
         const w = new ByteWriter();
         write(w);

@@ -1,4 +1,3 @@
-import { withFields } from '../../base/with-fields.js';
 import { State } from '../queue/state/message-table.js';
 import type { ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
@@ -69,18 +68,17 @@ export class Recovery implements RecordVisitor {
     if (kind === ChannelKind.log) {
       if (logs.byId.has(id)) return;
       logs.adopt(
-        new EventLog(id, channel, withFields(DEFAULT_LOG_SETTINGS, JSON.parse(settings) as LogSettings)),
+        new EventLog(id, channel, { ...DEFAULT_LOG_SETTINGS, ...(JSON.parse(settings) as LogSettings) }),
       );
       return;
     }
     const before = core.queues.byId.get(id);
     if (baseId === 0) {
       if (before !== undefined) return;
-      core.queues.createQueue(
-        id,
-        channel,
-        withFields(DEFAULT_QUEUE_SETTINGS, JSON.parse(settings) as QueueSettings),
-      );
+      core.queues.createQueue(id, channel, {
+        ...DEFAULT_QUEUE_SETTINGS,
+        ...(JSON.parse(settings) as QueueSettings),
+      });
       return;
     }
     // A message group's id or name is reused only after the former group became empty. Anything still staged
@@ -98,14 +96,14 @@ export class Recovery implements RecordVisitor {
   channelSettings(id: number, settings: string): void {
     const groupedQueue = this.#parts.core.queues.byId.get(id)?.groupedQueue;
     if (groupedQueue !== undefined) {
-      this.#parts.core.queues.updateSettings(
-        groupedQueue,
-        withFields(DEFAULT_QUEUE_SETTINGS, JSON.parse(settings) as QueueSettings),
-      );
+      this.#parts.core.queues.updateSettings(groupedQueue, {
+        ...DEFAULT_QUEUE_SETTINGS,
+        ...(JSON.parse(settings) as QueueSettings),
+      });
     }
     const log = this.#parts.logs.byId.get(id);
     if (log !== undefined)
-      log.settings = withFields(DEFAULT_LOG_SETTINGS, JSON.parse(settings) as LogSettings);
+      log.settings = { ...DEFAULT_LOG_SETTINGS, ...(JSON.parse(settings) as LogSettings) };
   }
 
   deleteChannel(id: number): void {

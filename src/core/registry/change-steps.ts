@@ -1,4 +1,3 @@
-import { withFields } from '../../base/with-fields.js';
 import { channelNameProblem, type ChannelName } from '../channel-name.js';
 import type { CoreContext } from '../core-context.js';
 import { BrokerError, TooLarge } from '../errors.js';
@@ -173,16 +172,16 @@ export class ChangeSteps {
       case 'remove':
         return this.#remove(change);
       case 'create-queue':
-        return this.#createQueue(change.channel, withFields(DEFAULT_QUEUE_SETTINGS, change.settings));
+        return this.#createQueue(change.channel, { ...DEFAULT_QUEUE_SETTINGS, ...change.settings });
       case 'update-queue':
         return this.#updateQueue(this.#groupedQueue(change.channel), change.settings);
       case 'delete-queue':
         return this.#deleteQueue(change.channel, change.isCounted === true);
       case 'create-log':
-        return this.#createLog(
-          change.channel,
-          withFields(DEFAULT_LOG_SETTINGS, change.settings ?? INHERITED_LOG_SETTINGS),
-        );
+        return this.#createLog(change.channel, {
+          ...DEFAULT_LOG_SETTINGS,
+          ...(change.settings ?? INHERITED_LOG_SETTINGS),
+        });
       case 'update-log':
         return this.#updateLog(this.#log(change.channel), change.settings);
       case 'delete-log':

@@ -5,12 +5,6 @@ import { ContentError, lineAt } from './problem.js';
 const SAMPLE_BYTES = 512;
 
 /**
- * The characters of the bytes 0x80 to 0x9F in Windows-1252; all other bytes are the same as in Latin-1. `TextDecoder` is not
- * used because several releases of Node 20 and 22 decode this encoding as Latin-1.
- */
-const WINDOWS_1252 = '€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ';
-
-/**
  * Either a UTF-8 sequence that is too unlikely to be Windows-1252 text, or a single byte above ASCII. Other two-byte sequences
  * are left out because they do occur in such text: `ß“` is valid UTF-8.
  */
@@ -52,7 +46,7 @@ function decodeLine(latin1: string): string {
   return latin1.replace(NON_ASCII, (found) => {
     const bytes = Buffer.from(found, 'latin1');
     if (isUtf8(bytes)) return bytes.toString('utf8');
-    return Array.from(bytes, (byte) => WINDOWS_1252[byte - 0x80] ?? String.fromCharCode(byte)).join('');
+    return new TextDecoder('windows-1252').decode(bytes);
   });
 }
 

@@ -28,7 +28,7 @@ export function decryptKey(keySetting: string, pem: string, place: PassphrasePla
   // As with OpenSSL's `-passin file:`, spaces belong to the passphrase.
   const passphrase = text === '' ? (readTextFile(fileSetting, file).split(/\r?\n/)[0] ?? '') : text;
   try {
-    return createPrivateKey({ key: pem, passphrase }).export({ type: 'pkcs8', format: 'pem' }).toString();
+    return createPrivateKey({ key: pem, passphrase }).export({ type: 'pkcs8', format: 'pem' });
   } catch (cause) {
     const isUnsupported = (cause as NodeJS.ErrnoException).code === 'ERR_OSSL_EVP_UNSUPPORTED';
     throw new FileError(

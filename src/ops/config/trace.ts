@@ -45,7 +45,7 @@ export const traceSettings = v.object({
 
 export type TraceSettings = v.InferOutput<typeof traceSettings>;
 
-/** These are OpenTelemetry's standard variables. Its SDK reads the others, such as `OTEL_SERVICE_NAME`, by itself. */
+/** These are OpenTelemetry's standard variables. The export of spans reads the others, such as `OTEL_SERVICE_NAME`, by itself. */
 export const otelSettings = v.object({
   exporterOtlpEndpoint: textSetting(
     '',

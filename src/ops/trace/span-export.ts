@@ -1,15 +1,21 @@
 import { ExportResultCode, getBooleanFromEnv, getStringFromEnv } from '@opentelemetry/core';
 import {
   detectResources,
-  envDetector,
   defaultResource,
+  resourceAttributesEnvDetector,
   resourceFromAttributes,
+  serviceNameEnvDetector,
 } from '@opentelemetry/resources';
-import { BasicTracerProvider, BatchSpanProcessor, type SpanExporter } from '@opentelemetry/sdk-trace-base';
+import { BatchSpanProcessor, TracerProvider, type SpanExporter } from '@opentelemetry/sdk-trace';
 import type { Log } from '../../base/log.js';
 import type { ChannelPrefix } from '../../connectors/kit/channel-prefixes.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
 import type { OtelSettings } from '../config/trace.js';
+import {
+  batchOptionsFromVariables,
+  samplerFromVariables,
+  spanLimitsFromVariables,
+} from './span-variables.js';
 import { spanObserver } from './spans.js';
 
 /** How long one export may take with its retries. An unreachable collector delays a stop by this much. */
@@ -34,11 +40,15 @@ export async function startSpanExport(parts: SpanExportParts): Promise<() => Pro
   const exporter = isTurnedOff ? undefined : await openExporter(settings, log);
   if (exporter === undefined) return () => Promise.resolve();
 
-  const provider = new BasicTracerProvider({
+  const provider = new TracerProvider({
     resource: defaultResource()
       .merge(resourceFromAttributes({ 'service.name': 'polymq', 'service.version': version }))
-      .merge(detectResources({ detectors: [envDetector] })),
-    spanProcessors: [new BatchSpanProcessor(loggingFailures(exporter, log))],
+      .merge(detectResources({ detectors: [resourceAttributesEnvDetector, serviceNameEnvDetector] })),
+    sampler: samplerFromVariables(),
+    spanLimits: spanLimitsFromVariables(),
+    spanProcessors: [
+      new BatchSpanProcessor({ exporter: loggingFailures(exporter, log), ...batchOptionsFromVariables() }),
+    ],
   });
   const detach = events.attach(spanObserver(provider.getTracer('polymq', version), prefixes));
   return async () => {

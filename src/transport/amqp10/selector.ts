@@ -265,8 +265,9 @@ function orderOf(left: Operand, right: Operand): number | undefined {
   if (left === undefined || right === undefined || Number.isNaN(left) || Number.isNaN(right))
     return undefined;
   if (Buffer.isBuffer(left)) return Buffer.isBuffer(right) ? left.compare(right) : undefined;
-  if (typeof left !== typeof right && !(isNumber(left) && isNumber(right))) return undefined;
-  return left < right ? -1 : Number(left > right);
+  if (isNumber(left) && isNumber(right)) return left < right ? -1 : Number(left > right);
+  if (typeof left === 'string' && typeof right === 'string') return left < right ? -1 : Number(left > right);
+  return typeof left === 'boolean' && typeof right === 'boolean' ? Number(left) - Number(right) : undefined;
 }
 
 function compare(operator: string, left: Operand, right: Operand): Operand {

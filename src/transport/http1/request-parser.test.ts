@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { HttpRefusal } from './refusal.js';
 import { RequestParser } from './request-parser.js';
@@ -97,9 +97,9 @@ describe('request parser', () => {
     }
   });
 
-  it('reads them split at many offsets', () => {
+  it('reads them split at many offsets', async () => {
     const all = bytes(GOLDEN);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.nat(all.length), { maxLength: 40 }), (places) => {
         const cuts = [0, ...places.sort((a, b) => a - b), all.length];
         const pieces = cuts.slice(1).map((cut, i) => all.subarray(cuts[i], cut));
@@ -119,7 +119,7 @@ describe('request parser', () => {
     expect(head?.header('x-tw')).toBeUndefined();
   });
 
-  it('fails only with a refusal, and in the same way for whole and split input', () => {
+  it('fails only with a refusal, and in the same way for whole and split input', async () => {
     const piece = fc.oneof(
       fc.constantFrom(
         'GET / HTTP/1.1\r\n',
@@ -142,7 +142,7 @@ describe('request parser', () => {
       ),
       fc.string({ maxLength: 8 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 30 }), (pieces) => {
         const all = bytes(pieces.join(''));
         expect(parse(singly(all))).toEqual(parse([all]));
@@ -151,8 +151,8 @@ describe('request parser', () => {
     );
   });
 
-  it('returns bodies of arbitrary bytes unchanged, chunked or not', () => {
-    fc.assert(
+  it('returns bodies of arbitrary bytes unchanged, chunked or not', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 90 }), { maxLength: 10 }), (parts) => {
         const body = Buffer.concat(parts);
         const long = Buffer.concat([bytes(post(`Content-Length: ${body.length}\r\n`)), body]);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   encodeFrame,
@@ -68,13 +68,13 @@ describe('frames', () => {
     expect(encodeGoaway(7, 11, 'calm').toString('hex')).toBe('00000c070000000000000000070000000b63616c6d');
   });
 
-  it('are parsed whole, one byte at a time, and split at any offset', () => {
+  it('are parsed whole, one byte at a time, and split at any offset', async () => {
     expect(parse([BYTES])).toEqual(FOUND);
     expect(parse(Array.from(BYTES, (byte) => Buffer.from([byte])))).toEqual(FOUND);
     for (let cut = 0; cut <= BYTES.length; cut++) {
       expect(parse([BYTES.subarray(0, cut), BYTES.subarray(cut)])).toEqual(FOUND);
     }
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1 }), (sizes) => {
         const chunks: Buffer[] = [];
         for (let at = 0, turn = 0; at < BYTES.length; turn++) {
@@ -96,8 +96,8 @@ describe('frames', () => {
     expect(() => parse([empty])).toThrow(expect.objectContaining({ code: 6 }));
   });
 
-  it('never fail in any other way', () => {
-    fc.assert(
+  it('never fail in any other way', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 64 })), (chunks) => {
         try {
           parse(chunks.map((chunk) => Buffer.from(chunk)));

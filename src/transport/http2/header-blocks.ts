@@ -1,4 +1,3 @@
-import { withFields } from '../../base/with-fields.js';
 import { uint31, withoutPadding } from './frames.js';
 import type { Http2Limits } from './limits.js';
 import { ConnectionError, ErrorCode, Flag } from './protocol.js';
@@ -40,7 +39,7 @@ export class HeaderBlocks {
       bytes = bytes.subarray(PRIORITY_BYTES);
     }
     const head = { streamId, isEnd: (flags & Flag.endStream) !== 0, isSelfDependent };
-    if ((flags & Flag.endHeaders) !== 0) return withFields(head, { bytes });
+    if ((flags & Flag.endHeaders) !== 0) return { ...head, bytes };
     this.#open = head;
     this.#add(bytes);
     return undefined;
@@ -60,7 +59,7 @@ export class HeaderBlocks {
     this.#open = undefined;
     this.#parts = [];
     this.#bytes = 0;
-    return withFields(head, { bytes });
+    return { ...head, bytes };
   }
 
   #add(bytes: Buffer): void {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { HpackDecoder } from './hpack-decoder.js';
 import { encodeHeaders, integer } from './hpack-encoder.js';
@@ -107,7 +107,7 @@ describe('header decoding: the examples of RFC 7541, appendix C', () => {
 });
 
 describe('header decoding', () => {
-  it('reads back every byte in Huffman code, and what the encoder wrote', () => {
+  it('reads back every byte in Huffman code, and what the encoder wrote', async () => {
     const all = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
     for (const byte of all) {
       const coded = huffman(Buffer.from([byte]));
@@ -117,7 +117,7 @@ describe('header decoding', () => {
     expect(decodeHuffman(coded, 0, coded.length)).toBe(all.toString('latin1'));
     const name = fc.stringMatching(/^[a-z][a-z0-9-]{0,200}$/);
     const value = fc.stringMatching(/^[ -~]{0,300}$/);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(name, value), { maxLength: 8 }), (fields) => {
         expect(decoder().decode(encodeHeaders(fields)).fields).toEqual(fields.flat());
       }),
@@ -162,8 +162,8 @@ describe('header decoding', () => {
     expect(list).toEqual({ fields: ['a', 'x'.repeat(100)], isTooLarge: true });
   });
 
-  it('either decodes arbitrary bytes or fails the connection', () => {
-    fc.assert(
+  it('either decodes arbitrary bytes or fails the connection', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         try {
           decoder().decode(bytes);

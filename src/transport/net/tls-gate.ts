@@ -160,7 +160,7 @@ export function peerNameOf(socket: Socket, source: TlsSource | undefined): strin
   if (source?.certificateIdentity !== true) return undefined;
   if (socket instanceof ForwardedSocket) return socket.certificateName;
   if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
-  // Node.js 20 calls a resumed session authorized although it had no certificate.
+  // Some versions of Node.js call a resumed session authorized although it had no certificate.
   const name: unknown = (socket.getPeerCertificate() as Partial<PeerCertificate>).subject?.CN;
   // What follows a NUL would be read as the groups of a token.
   return typeof name === 'string' && name !== '' && !name.includes('\0') ? name : undefined;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import { nextTurn } from '../../../src/base/turn.js';
@@ -167,7 +167,7 @@ describe('bad input', () => {
 
   it('of any kind closes only its own connection', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ minLength: 1, maxLength: 300 }), async (garbage) => {
+      fc.property(fc.uint8Array({ minLength: 1, maxLength: 300 }), async (garbage) => {
         const raw = await RawAmqp.open(server.port);
         raw.write(garbage);
         await raw.rest(5);

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { on, once } from 'node:events';
+import { on, once, type EventEmitter } from 'node:events';
 import rhea, { type Connection, type ConnectionOptions, type EventContext } from 'rhea';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
@@ -55,7 +55,7 @@ function connect(options: Partial<ConnectionOptions> = {}): Connection {
     .on('disconnected', () => undefined);
 }
 
-async function event(emitter: NodeJS.EventEmitter, name: string): Promise<EventContext> {
+async function event(emitter: EventEmitter, name: string): Promise<EventContext> {
   return (await once(emitter, name))[0];
 }
 

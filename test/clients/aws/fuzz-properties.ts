@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CREDENTIALS } from './aws-server.js';
 import {
   damage,
@@ -33,7 +33,7 @@ export const FUZZ_PROPERTIES: readonly FuzzProperty[] = [
     name: 'of SQS in JSON are answered in JSON, and never by a failure',
     check: ({ open }, runs) =>
       fc.assert(
-        fc.asyncProperty(sqsOperation, sqsInput, damage, async (name, made, how) => {
+        fc.property(sqsOperation, sqsInput, damage, async (name, made, how) => {
           checkJson(await open.json(name, damaged(Buffer.from(JSON.stringify(made)), how)));
         }),
         runs as fc.Parameters<[string, object, Damage]>,
@@ -43,7 +43,7 @@ export const FUZZ_PROPERTIES: readonly FuzzProperty[] = [
     name: 'of SQS in the Query protocol are answered in XML, and never by a failure',
     check: ({ open }, runs) =>
       fc.assert(
-        fc.asyncProperty(sqsOperation, sqsInput, damage, fc.boolean(), async (name, made, how, onQueue) => {
+        fc.property(sqsOperation, sqsInput, damage, fc.boolean(), async (name, made, how, onQueue) => {
           const form = formOf({ Action: name, Version: '2012-11-05', ...made });
           const body = damaged(Buffer.from(form.toString()), how);
           checkXml(await open.form(body, onQueue ? '/000000000000/q' : '/'));
@@ -55,7 +55,7 @@ export const FUZZ_PROPERTIES: readonly FuzzProperty[] = [
     name: 'of SNS are answered in XML, and never by a failure',
     check: ({ open }, runs) =>
       fc.assert(
-        fc.asyncProperty(snsOperation, snsInput, damage, async (name, made, how) => {
+        fc.property(snsOperation, snsInput, damage, async (name, made, how) => {
           const form = formOf({ Action: name, Version: '2010-03-31', ...made });
           checkXml(await open.form(damaged(Buffer.from(form.toString()), how)));
         }),
@@ -90,12 +90,12 @@ function signatureProperty(service: 'sqs' | 'sns'): FuzzProperty {
     name: `of ${service} pass only with a signature that holds`,
     check: ({ closed }, runs) =>
       fc.assert(
-        fc.asyncProperty(
+        fc.property(
           damage,
           damage,
           fc.constantFrom('x-amz-date', 'authorization'),
           fc.boolean(),
-          (...given) => tried(closed, given),
+          (ofBody, how, header, isPresigned) => tried(closed, [ofBody, how, header, isPresigned]),
         ),
         runs as fc.Parameters<[Damage, Damage, string, boolean]>,
       ),

@@ -1,5 +1,5 @@
 import { createHash, createHmac } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations/index.js';
 import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations/index.js';
 

@@ -105,7 +105,7 @@ describe('the attribute names of SNS', () => {
     const names = structures.flatMap((structure) => {
       const start = declarations.indexOf(`export interface ${structure} {`);
       const text = declarations.slice(start, declarations.indexOf('\n}', start));
-      const found = [...text.matchAll(/<code>([A-Z]\w+)<\/code>\s+(?:\(default\)\s+)?[–-]/g)].map(
+      const found = [...text.matchAll(/`([A-Z]\w+)`[\s*]+(?:\(default\)\s+)?[–-]/g)].map(
         ([, name = '']) => name,
       );
       expect(found, structure).not.toEqual([]);

@@ -71,7 +71,7 @@ export async function fetchFrom(
   const topics = [{ topic, partitions: [{ partition, fetchOffset, partitionMaxBytes }] }];
   const response = (await wire.call('Fetch', 12, { minBytes: 1, ...rest, topics })).responses[0]!
     .partitions[0]!;
-  const records = splitBatches(response.records as Uint8Array).flatMap((batch) => [...readRecords(batch)]);
+  const records = splitBatches(response.records).flatMap((batch) => [...readRecords(batch)]);
   const values = records.map(
     ({ offset, value }) => `${offset}:${value === null ? 'null' : Buffer.from(value).toString()}`,
   );

@@ -1,5 +1,5 @@
 import { CloudEvent, HTTP, type Message } from 'cloudevents';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import type { Identity } from '../../../src/connectors/kit/access/identity.js';
@@ -155,14 +155,14 @@ describe('an event', () => {
     expect((await post('/ce/send/event', message)).status).toBe(415);
   });
 
-  it('is read with its exact data, or refused, whatever its JSON holds', () => {
+  it('is read with its exact data, or refused, whatever its JSON holds', async () => {
     const property = fc.property(fc.jsonValue(), fc.string(), fc.nat(), (data, text, cut) => {
       const body = JSON.stringify({ ...valid, before: text, data, after: text }, null, cut % 2);
       const read = Buffer.from(readEvent(STRUCTURED, Buffer.from(body)).data).toString();
       expect(JSON.stringify(JSON.parse(read || 'null'))).toBe(JSON.stringify(data));
       expect(() => readEvent(STRUCTURED, Buffer.from(body.slice(0, cut % body.length)))).toThrow(Refusal);
     });
-    fc.assert(property, { seed: 1, numRuns: 300 });
+    await fc.assert(property, { seed: 1, numRuns: 300 });
   });
 });
 

@@ -1,7 +1,7 @@
 import { get } from 'node:http';
 import { connect } from 'node:net';
 import { once } from 'node:events';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Identity } from '../../../src/connectors/kit/access/identity.js';
 import { OWN_TEXTS, TEXTS } from '../../../src/connectors/native/error-texts.js';
@@ -351,7 +351,7 @@ describe('any body', () => {
       '/queue/ack_all',
     );
     await fc.assert(
-      fc.asyncProperty(path, request, async (to, body) => {
+      fc.property(path, request, async (to, body) => {
         const reply = await call(to, body);
         expect([200, 400]).toContain(reply.status);
         expect(typeof reply.body.is_error).toBe('boolean');

@@ -11,7 +11,7 @@ describe('tokens', () => {
     ['ES384', () => generateKeyPairSync('ec', { namedCurve: 'P-384' })],
   ])('are verified with a public key (%s), and with no other algorithm', async (algorithm, make) => {
     const { publicKey, privateKey } = make();
-    const pem = publicKey.export({ type: 'spki', format: 'pem' }).toString();
+    const pem = publicKey.export({ type: 'spki', format: 'pem' });
     const own = await startServer({
       connectors: ['native'],
       config: {

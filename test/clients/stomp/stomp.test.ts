@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { Client } from '@stomp/stompjs';
 import { connect } from 'amqplib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import type { RunningBroker } from '../../../src/app/index.js';
@@ -385,7 +385,7 @@ describe('a connection', () => {
       'ABORT',
       'CONNECT',
     );
-    const property = fc.asyncProperty(fc.array(fc.tuple(commands, headers)), async (frames) => {
+    const property = fc.property(fc.array(fc.tuple(commands, headers)), async (frames) => {
       const client = await login(['accept-version:1.2', 'host:fuzz']);
       client.socket.end(frames.map(([command, lines]) => frame(command, lines)).join(''));
       for (let got = await client.next(); got !== CLOSED; got = await client.next())

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { ConfigOverrides } from '../../../src/app/index.js';
 import { RecordingLog } from '../../support/core/disk-store.js';
 import { SdkClients } from '../../support/protocol-helpers/sdk-clients.js';
@@ -112,6 +112,44 @@ describe('the export of spans', () => {
       'enqueue prices-inbox',
     ]);
     expect(new Set(spans.map(({ traceId }) => traceId))).toEqual(new Set([TRACE_ID]));
+  });
+
+  it.each([
+    ['', '', ['sampled', 'new']],
+    ['nonsense', '', ['sampled', 'new']],
+    ['always_on', '', ['sampled', 'unsampled', 'new']],
+    ['always_off', '', []],
+    ['traceidratio', '0', []],
+    ['traceidratio', '-1', ['sampled', 'unsampled', 'new']],
+    ['parentbased_always_off', '', ['sampled']],
+    ['parentbased_traceidratio', '0', ['sampled']],
+  ])('follows OTEL_TRACES_SAMPLER=%s with the argument "%s"', async (sampler, argument, expected) => {
+    vi.stubEnv('OTEL_TRACES_SAMPLER', sampler).stubEnv('OTEL_TRACES_SAMPLER_ARG', argument);
+    const parents = { sampled: traceparent, unsampled: traceparent.replace(/1$/, '0'), new: 'none' };
+    const spans = await spansOf(async (sdk) => {
+      for (const [queue, StringValue] of Object.entries(parents)) {
+        const MessageAttributes = { traceparent: { DataType: 'String', StringValue } };
+        await sdk.queues.send(await sdk.queues.create({}, queue), 'x', { MessageAttributes });
+      }
+    });
+    expect(spans.flatMap(({ name }) => /^send (.*)/.exec(name)?.[1] ?? [])).toEqual(expected);
+  });
+
+  it("follows OpenTelemetry's variables for batches and limits", async () => {
+    vi.stubEnv('OTEL_BSP_MAX_EXPORT_BATCH_SIZE', '1').stubEnv('OTEL_ATTRIBUTE_VALUE_LENGTH_LIMIT', '3');
+    const spans = await spansOf(sendOne);
+    expect([spans.length, collector.posts.length]).toEqual([2, 2]);
+    expect(attributesOf(spans[0])['messaging.destination.name']).toBe('ord');
+  });
+
+  it('takes the name of the service and further attributes from the variables', async () => {
+    vi.stubEnv('OTEL_RESOURCE_ATTRIBUTES', 'service.name=other,team=blue').stubEnv(
+      'OTEL_SERVICE_NAME',
+      'orders',
+    );
+    await spansOf(sendOne);
+    const { resource } = JSON.parse(collector.posts[0]!.body).resourceSpans[0];
+    expect(attributesOf(resource)).toMatchObject({ 'service.name': 'orders', team: 'blue' });
   });
 
   it('uses protobuf by default, and warns once when the collector refuses', async () => {

@@ -43,12 +43,12 @@ describe("the explorer's scripts", () => {
     const explorer = new Explorer();
     declared = [...(await readDeclarations())];
     missing = declared.filter((option) => !ENTRIES.some((entry) => covers(entry, option)));
-    for (const option of generatedOptions(new Explorer({ isCluster: true }).generate(0)))
+    for (const option of generatedOptions(await new Explorer({ isCluster: true }).generate(0)))
       generated.add(option);
     for (let seed = 0; seed < (missing.length > 0 ? SCRIPTS_MAX : SHAPES.length); seed++) {
       // Such a script has the same shapes, and takes much longer to generate.
       if (hasRestarts(seed)) continue;
-      for (const option of generatedOptions(explorer.generate(seed))) generated.add(option);
+      for (const option of generatedOptions(await explorer.generate(seed))) generated.add(option);
       missing = missing.filter((option) => !generated.has(option));
     }
   }, 600_000);

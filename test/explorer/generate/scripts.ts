@@ -1,4 +1,4 @@
-import { Arbitrary, Stream, Value, type Random } from 'fast-check';
+import { Arbitrary, Value, type Random } from 'fast-check';
 import { shorter, withoutOneField } from '../../support/harness/scripts.js';
 import type { KnownFault } from '../known-faults.js';
 import { VERSION_SETTING } from '../model/rabbitmq.js';
@@ -111,11 +111,7 @@ export class Scripts extends Arbitrary<Script> {
     return typeof value === 'object' && value !== null && 'steps' in value;
   }
 
-  shrink(script: Script): Stream<Value<Script>> {
-    return new Stream(this.#shrunk(script));
-  }
-
-  *#shrunk(script: Script): Generator<Value<Script>> {
+  *shrink(script: Script): Generator<Value<Script>> {
     for (const steps of candidates(script.steps)) {
       const plan = new Plan(script, this.#faults);
       for (const step of steps) plan.add(step);

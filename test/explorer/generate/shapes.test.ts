@@ -1,5 +1,5 @@
 /* The model leaves out the steps that it cannot predict, so a shape could become empty without anybody noticing. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, expect, it } from 'vitest';
 import { findAttribute, type Copy } from '../model/copy.js';
 import { KINDS } from '../model/kinds/index.js';
@@ -242,12 +242,13 @@ const WITNESSES: readonly (readonly [shape: string, what: string, Witness])[] = 
   ['circle queue', 'reaches the limit on hops', gets(({ hops }) => hops === 17)],
 ];
 
-const generate = (seed: number): Script => fc.sample(new Scripts(seed, false, []), { seed, numRuns: 1 })[0]!;
+const generate = async (seed: number): Promise<Script> =>
+  (await fc.sample(new Scripts(seed, false, []), { seed, numRuns: 1 }))[0]!;
 const scripts: Script[] = [];
 
-beforeAll(() => {
+beforeAll(async () => {
   for (let seed = 0; scripts.length < CYCLES * SHAPES.length; seed++)
-    if (!hasRestarts(seed)) scripts.push(generate(seed));
+    if (!hasRestarts(seed)) scripts.push(await generate(seed));
 }, 120_000);
 
 function occurs(shape: string, witness: Witness): boolean {
@@ -283,8 +284,8 @@ it('creates every kind', () => {
   expect(GENERATED_KINDS.filter((kind) => !created.includes(kind))).toEqual([]);
 });
 
-it('kills and restarts the broker in the same way for the same seed', () => {
-  const script = generate(scripts.findIndex((_script, seed) => hasRestarts(seed)));
+it('kills and restarts the broker in the same way for the same seed', async () => {
+  const script = await generate(scripts.findIndex((_script, seed) => hasRestarts(seed)));
   expect(script.steps.map((step) => step.do)).toEqual(expect.arrayContaining(['kill', 'restart']));
-  expect(generate(script.seed)).toEqual(script);
+  expect(await generate(script.seed)).toEqual(script);
 }, 120_000);

@@ -52,9 +52,9 @@ describe('the variations', () => {
     const effects = new Effects();
     const explorer = new Explorer({ effects });
     /** The first script of a shape that can run on a plain broker, so that all share one. */
-    const scriptOf = (shape: string): Script => {
+    const scriptOf = async (shape: string): Promise<Script> => {
       for (let first = seedOr(0), seed = first; seed < first + SEEDS_MAX; seed++) {
-        const steps = hasShape(seed, shape) ? explorer.generate(seed).steps : [];
+        const steps = hasShape(seed, shape) ? (await explorer.generate(seed)).steps : [];
         const isPredictable = predictableIn(PLAIN, [])(steps.map((step, origin) => ({ step, origin })));
         if (steps.length > 0 && isPredictable) return { seed, ...PLAIN, shapes: [shape], steps };
       }
@@ -63,7 +63,7 @@ describe('the variations', () => {
     try {
       for (const [i, shape] of SHAPES.entries()) {
         const failure = await explorer.run({
-          ...scriptOf(shape),
+          ...(await scriptOf(shape)),
           variations: chooseVariations(i, ALL_VARIATIONS),
         });
         if (failure) expect.fail(formatFailure(failure));
@@ -81,7 +81,7 @@ it.skipIf(natsMissing)("changes no result with a cluster's own settings of `tuni
   try {
     let seed = seedOr(0);
     while (!hasShape(seed, 'workQueue amqp-queue')) seed++;
-    const failure = await explorer.run(explorer.generate(seed));
+    const failure = await explorer.run(await explorer.generate(seed));
     if (failure) expect.fail(formatFailure(failure));
   } finally {
     await explorer.close();

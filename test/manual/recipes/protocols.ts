@@ -143,8 +143,7 @@ export const PROTOCOLS: Recipes = {
   'docs/protocols/stomp.md': {
     blocks: {
       stompjs: {
-        needs: ['"$NEWEST_NODE"'],
-        run: '"$NEWEST_NODE" "$FILE" > got &\nawait_text Hello got',
+        run: 'node "$FILE" > got &\nawait_text Hello got',
       },
     },
   },

@@ -166,7 +166,7 @@ describe('a backlog that has waited for a missing topic', () => {
     await api().create('route', { name: 'r', from: 'in', to });
     await fill(api());
     await api().create(kind, { name: 'top' });
-    await poll(problemOf).toContain(WAITS);
+    await poll(() => problemOf()).toContain(WAITS);
     await api().create(subscriberKind, subscriber);
     await poll(() => ready(queue)).toBe(1);
   });

@@ -288,9 +288,9 @@ describe('a route', () => {
     await api().call('DELETE', pathOf('pubsub-topic', 'top'));
     await create(['sqs-queue', { name: 'q' }]);
     await poll(() => bodies('sqs.q')).toEqual(['old']);
-    await poll(internalSubscriptions).toEqual([]);
+    await poll(() => internalSubscriptions()).toEqual([]);
     await create(['pubsub-topic', { name: 'top' }]);
-    await poll(internalSubscriptions).toHaveLength(1);
+    await poll(() => internalSubscriptions()).toHaveLength(1);
     await publish('gcp.top', 'new');
     await poll(() => bodies('sqs.q')).toEqual(['old', 'new']);
   });

@@ -18,7 +18,7 @@ let files: Record<'ca' | 'cert' | 'key' | 'clientCert' | 'clientKey' | 'passphra
 function encrypted(key: string, isOldFormat = false): string {
   const parsed = createPrivateKey(key);
   const type = isOldFormat ? (parsed.asymmetricKeyType === 'rsa' ? 'pkcs1' : 'sec1') : 'pkcs8';
-  return parsed.export({ type, format: 'pem', cipher: 'aes-256-cbc', passphrase: PASSPHRASE }).toString();
+  return parsed.export({ type, format: 'pem', cipher: 'aes-256-cbc', passphrase: PASSPHRASE });
 }
 
 function polymq(args: readonly string[], variables: Readonly<Record<string, string>>) {

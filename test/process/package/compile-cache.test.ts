@@ -1,8 +1,7 @@
-import { Module } from 'node:module';
 import { expect, it } from 'vitest';
 import { folderWith, spawnDev } from '../../support/broker/dev.js';
 
-it('starts `dev` a second time from cached code, where Node.js has a compile cache', async () => {
+it('starts `dev` a second time from cached code', async () => {
   const variables = { TMPDIR: folderWith({}), NODE_DEBUG_NATIVE: 'COMPILE_CACHE' };
   const acceptedChunks = async (): Promise<string[]> => {
     const dev = await spawnDev(variables);
@@ -13,5 +12,5 @@ it('starts `dev` a second time from cached code, where Node.js has a compile cac
     return dev.output().match(/(?<=bundle\/)(serve-broker|aws)(?=\.js was accepted)/g) ?? [];
   };
   expect(await acceptedChunks()).toEqual([]);
-  expect(await acceptedChunks()).toEqual('enableCompileCache' in Module ? ['serve-broker', 'aws'] : []);
+  expect(await acceptedChunks()).toEqual(['serve-broker', 'aws']);
 });

@@ -63,10 +63,6 @@ describe("the manual's first examples", () => {
     expect(await run(firstExample('README.md'))).toContain('pass 1');
   });
 
-  it("Service Bus's has no administration client, which needs TLS in the SDK that npm installs on Node.js 20", () => {
-    expect(firstExample('docs/protocols/service-bus.md')).not.toContain('AdministrationClient');
-  });
-
   it.each(PROTOCOL_PAGES)('%s prints what its comment says and exits, also when run again', async (name) => {
     const code = firstExample(`docs/protocols/${name}.md`);
     const prints = /console\.log.* \/\/ (.+)/.exec(code)![1]!;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import { silentLog } from '../../../src/base/log.js';
@@ -194,7 +194,7 @@ describe(`batch logs against their model (seed ${SEED})`, () => {
     'keeps offsets, producers and transactions through failed writes, rewrites, crashes and exports, with the index %s',
     { timeout: TIME_BUDGET_MS * 2 },
     async (_name, limits) => {
-      const property = fc.asyncProperty(fc.array(step, { maxLength: 40, size: 'max' }), async (steps) => {
+      const property = fc.property(fc.array(step, { maxLength: 40, size: 'max' }), async (steps) => {
         const run = new Run(limits);
         await run.open();
         await createBatchLog(run.broker);

@@ -1,3 +1,4 @@
+import { interruptAfterTimeLimit } from 'fast-check';
 import { scaled, seedOr } from '../../support/harness/switches.js';
 
 /** The run count and seed of the property tests. The seed is fixed, so that only a code change can make a test fail. */
@@ -12,8 +13,7 @@ const STEP_MS_MAX = 3_000;
 export const assertParameters = {
   numRuns: RUNS,
   seed: SEED,
-  interruptAfterTimeLimit: TIME_BUDGET_MS,
-  markInterruptAsFailure: false,
+  plugins: [interruptAfterTimeLimit(TIME_BUDGET_MS)],
 };
 
 export async function inTime(done: Promise<void>, step: object | string): Promise<void> {

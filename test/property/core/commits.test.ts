@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'vitest';
 import { assertParameters, inTime, RUNS, SEED, TIME_BUDGET_MS } from './budget.js';
 import { CommitRun } from './commit-run.js';
@@ -11,7 +11,7 @@ describe(`commits, parked messages and group locks against their model (seed ${S
     'keeps a commit whole through failed writes, compaction, exports and a crash between any two entries',
     { timeout: TIME_BUDGET_MS * 2 },
     async () => {
-      const property = fc.asyncProperty(options, commitSteps, async (given, steps) => {
+      const property = fc.property(options, commitSteps, async (given, steps) => {
         const run = new CommitRun(given);
         await inTime(run.start(), 'the start');
         for (const step of steps) await inTime(run.run(step), step);

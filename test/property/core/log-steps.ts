@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { LogSettings, StartPosition } from '../../../src/core/log-types.js';
 
 export type LogName = 'one' | 'two';

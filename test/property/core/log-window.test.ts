@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
 import { silentLog } from '../../../src/base/log.js';
@@ -153,7 +153,7 @@ it(
   `keeps a window, and stores each dead letter once, through failed writes, crashes and exports (seed ${SEED})`,
   { timeout: TIME_BUDGET_MS * 2 },
   async () => {
-    const property = fc.asyncProperty(fc.array(step, { maxLength: 60, size: 'max' }), async (steps) => {
+    const property = fc.property(fc.array(step, { maxLength: 60, size: 'max' }), async (steps) => {
       const run = new Run();
       await run.open();
       for (const one of [...steps, 'crash' as const]) await run.run(one);

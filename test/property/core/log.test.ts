@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'vitest';
 import { assertParameters, inTime, SEED, TIME_BUDGET_MS } from './budget.js';
 import { LogRun } from './log-run.js';
@@ -10,7 +10,7 @@ describe(`logs against their model (seed ${SEED})`, () => {
     'gapless and whole, with their copies, through failing commits and power cuts, with the index %s',
     { timeout: TIME_BUDGET_MS * 2 },
     async (_name, limits) => {
-      const property = fc.asyncProperty(logSteps, async (steps) => {
+      const property = fc.property(logSteps, async (steps) => {
         const run = new LogRun(limits);
         await inTime(run.start(), 'the start');
         for (const step of steps) await inTime(run.run(step), step);

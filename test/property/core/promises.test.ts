@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { it } from 'vitest';
 import { assertParameters, inTime, SEED, TIME_BUDGET_MS } from './budget.js';
 import { PromisesRun, type PromiseStep } from './promises-run.js';
@@ -57,6 +57,6 @@ it(
   `messages dispatched early keep every delivery guarantee (seed ${SEED})`,
   { timeout: TIME_BUDGET_MS * 2 },
   async () => {
-    await fc.assert(fc.asyncProperty(steps, check), assertParameters);
+    await fc.assert(fc.property(steps, check), assertParameters);
   },
 );

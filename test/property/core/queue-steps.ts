@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { QueueSettings } from '../../../src/core/queue-types.js';
 import type { ChannelName } from '../../../src/core/channel-name.js';
 

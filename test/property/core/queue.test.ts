@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'vitest';
 import { assertParameters, inTime, SEED, TIME_BUDGET_MS } from './budget.js';
 import { QueueRun } from './queue-run.js';
@@ -21,7 +21,7 @@ describe(`queues against their model (seed ${SEED})`, () => {
   ];
   for (const { title, steps } of cases) {
     it(title, { timeout: TIME_BUDGET_MS * 2 }, async () => {
-      const property = fc.asyncProperty(steps, fc.boolean(), check);
+      const property = fc.property(steps, fc.boolean(), check);
       await fc.assert(property, assertParameters);
     });
   }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { startServer } from '../../support/broker/server.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
@@ -30,7 +30,7 @@ it.each([true, false])(
       n: fc.nat(2),
     });
     let runs = 0;
-    const property = fc.asyncProperty(fc.array(step, { minLength: 80, maxLength: 120 }), async (steps) => {
+    const property = fc.property(fc.array(step, { minLength: 80, maxLength: 120 }), async (steps) => {
       const channel = channelName(`q${runs++}`);
       await broker.change([{ do: 'create-queue', channel, settings: { maxPriority: 1 } }]);
       const selectors = [0, 1, 2].map(hasColor);

@@ -31,7 +31,7 @@ export const MOSQUITTO = { version: '2.0.20', prefix: join(TOOLS, '../mosquitto'
 export const WINDOWS_NODE = join(TOOLS, 'windows/package/bin/node.exe');
 
 /** Node.js for Linux arm64, which the tests run under QEMU. */
-export const ARM64_NODE = { version: '24.22.3', path: join(TOOLS, 'arm64/package/bin/node') } as const;
+export const ARM64_NODE = { version: '26.15.1', path: join(TOOLS, 'arm64/package/bin/node') } as const;
 /** Where Debian's cross packages put the C and C++ libraries for arm64. */
 const ARM64_LIBRARIES = '/usr/aarch64-linux-gnu';
 
@@ -314,7 +314,7 @@ function extendedTools(): readonly ForeignTool[] {
     {
       name: 'QEMU for arm64',
       found: arm64Emulator(),
-      debianPackages: ['qemu-user', 'libstdc++6-arm64-cross'],
+      debianPackages: ['qemu-user', 'libstdc++6-arm64-cross', 'libatomic1-arm64-cross'],
     },
     {
       name: 'Node.js for Windows',

@@ -68,7 +68,7 @@ export class ShareMember {
       errorCode: code = errorCode,
     } = responses[0]?.partitions[0] ?? {};
     if (code !== 0) return errorName(code);
-    this.values = splitBatches(records as Uint8Array).flatMap((batch) =>
+    this.values = splitBatches(records).flatMap((batch) =>
       Array.from(readRecords(batch), ({ value }) => Buffer.from(value ?? []).toString()),
     );
     return acquiredRecords

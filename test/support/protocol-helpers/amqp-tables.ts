@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { FieldTable, FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
 
 /** Arbitrary field tables for property tests: every type, nested up to three deep. */

@@ -22,7 +22,7 @@ function asWebSocket(socket: Socket) {
     send: (data: string | ArrayBuffer) => socket.write(typeof data === 'string' ? data : Buffer.from(data)),
     close: () => socket.end(),
   };
-  socket.on('data', (data) => wrapper.onmessage({ data })).on('close', () => wrapper.onclose({}));
+  socket.on('data', (data: Buffer) => wrapper.onmessage({ data })).on('close', () => wrapper.onclose({}));
   return wrapper;
 }
 

@@ -1,6 +1,5 @@
 import type { StrictReport } from '../api/gen/responses.js';
 import { count, plural } from '../lib/format.js';
-import { groupBy } from '../lib/group-by.js';
 import { linkTo } from '../lib/route.js';
 import { useApi } from '../lib/use-api.js';
 import { Card, PageHeader } from '../ui/layout.js';
@@ -40,7 +39,7 @@ function Report({ of: { enabled, hits } }: { readonly of: StrictReport }) {
     );
   return (
     <div class="stack">
-      {[...groupBy(hits, ({ point }) => point)].map(([point, rows]) => (
+      {[...Map.groupBy(hits, ({ point }) => point)].map(([point, rows]) => (
         <Card key={point} title={point}>
           <Rule text={rows[0]?.rule ?? ''} />
           <Table label={point} columns={COLUMNS} rows={rows} keyOf={({ resource }) => resource} />

@@ -1,7 +1,6 @@
 // How the front page, the lists, the map and a resource's page show problems.
 import type { Problem, ProblemList, Resource } from '../api/types.js';
 import { nameOf, plural } from '../lib/format.js';
-import { groupBy } from '../lib/group-by.js';
 import { linkTo } from '../lib/route.js';
 import { useApi, type Loaded } from '../lib/use-api.js';
 import { Icon } from '../ui/icon.js';
@@ -27,7 +26,7 @@ export function useProblems(): Loaded<ProblemList> {
 function byRemedy(problems: readonly Problem[]): readonly (readonly Problem[])[] {
   const remedyOf = ({ message: _text, since: _since, waiting: _waiting, ...rest }: Problem): string =>
     JSON.stringify(rest);
-  return [...groupBy(problems, remedyOf).values()];
+  return [...Map.groupBy(problems, remedyOf).values()];
 }
 
 /** The sentences of problems with one remedy, and then that remedy. */
@@ -100,7 +99,7 @@ function ResourceItem({
 }
 
 function ProblemItems({ problems, truncated, isComplete }: ProblemList) {
-  const all = [...groupBy(problems, ({ resource: { kind, id, name } }) => `${kind}:${id ?? name}`)];
+  const all = [...Map.groupBy(problems, ({ resource: { kind, id, name } }) => `${kind}:${id ?? name}`)];
   return (
     <ul class="problems">
       {all.length === 0 && isComplete && (

@@ -1,6 +1,5 @@
 import type { Topology, TopologyEdge, TopologyNode } from '../api/types.js';
 import { compact, rate } from '../lib/format.js';
-import { groupBy } from '../lib/group-by.js';
 
 export interface DeadLetterQueue {
   readonly queue: TopologyNode;
@@ -8,7 +7,7 @@ export interface DeadLetterQueue {
 }
 
 export function edgesBySource(edges: readonly TopologyEdge[]): ReadonlyMap<string, readonly TopologyEdge[]> {
-  return groupBy(edges, ({ from }) => from);
+  return Map.groupBy(edges, ({ from }) => from);
 }
 
 /** The queues in which dead letters end up, the fullest first. AMQP and Pub/Sub send them through an exchange or a topic. */
@@ -77,7 +76,7 @@ export function pathsThrough(id: string, edges: readonly TopologyEdge[]): Readon
     ['from', 'to'],
     ['to', 'from'],
   ] as const) {
-    const byNode = groupBy(edges, (edge) => edge[near]);
+    const byNode = Map.groupBy(edges, (edge) => edge[near]);
     const reached = new Set([id]);
     for (const node of reached)
       for (const edge of byNode.get(node) ?? []) {

@@ -1,7 +1,6 @@
 // Makes a large topology legible by drawing groups of resources as single nodes, which can be opened.
 import type { Topology, TopologyEdge, TopologyNode } from '../api/types.js';
 import { count, nameOf, plural, typeOf } from '../lib/format.js';
-import { groupBy } from '../lib/group-by.js';
 import { presentationOf } from '../lib/protocols.js';
 import { connectedParts } from './geometry.js';
 
@@ -75,7 +74,7 @@ function linksOf({ edges }: MapGraph): ReadonlyMap<string, readonly string[]> {
   ]);
   return new Map(
     Array.from(
-      groupBy(ends, ({ id }) => id),
+      Map.groupBy(ends, ({ id }) => id),
       ([id, own]) => [id, own.map(({ link }) => link)],
     ),
   );
@@ -143,7 +142,7 @@ function pluralType(node: TopologyNode): string {
 
 function merge(graph: MapGraph, grouping: Grouping, pinned: string): MapGraph {
   const drawnAs = new Map<string, string>();
-  const groups = groupBy(graph.nodes, (node) =>
+  const groups = Map.groupBy(graph.nodes, (node) =>
     node.id === pinned ? pinned : `group:${grouping(node).key}`,
   );
   const nodes = [...groups].flatMap(([id, members]) => {
@@ -159,7 +158,7 @@ function merge(graph: MapGraph, grouping: Grouping, pinned: string): MapGraph {
       from: drawnAs.get(edge.from) ?? edge.from,
       to: drawnAs.get(edge.to) ?? edge.to,
     }));
-  const parallel = groupBy(between, ({ from, to, relation }) => `${from} ${relation} ${to}`);
+  const parallel = Map.groupBy(between, ({ from, to, relation }) => `${from} ${relation} ${to}`);
   const edges = [...parallel].flatMap(([id, same]) => {
     const [first, second] = same;
     if (first === undefined || second === undefined) return same;

@@ -17,7 +17,8 @@ const NO_KNOWN_AUTHORITY: ReadonlySet<string> = new Set([
 export function plainReason({ message, code }: ConnectionFailure): string {
   if (message === '') return code ?? 'unknown reason';
   const tls = /SSL routines:[^:]*:([^:]+)/.exec(message)?.[1];
-  return tls ?? message.split('\n', 1)[0] ?? message;
+  // Node.js adds advice for its own command line, which would contradict the hint.
+  return tls ?? message.replace(/(\n|; if the root CA is installed).*/s, '');
 }
 
 /** Undefined when there is no hint for this failure. */

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { quoteForBash, splitLine } from './shell-words.js';
 
@@ -27,13 +27,13 @@ describe('quoteForBash', () => {
     expect(quoteForBash('a.b-c_d/é:1,2', '')).toBe('a.b-c_d/é:1,2');
   });
 
-  it('writes any name as one word that reads back the same', () => {
+  it('writes any name as one word that reads back the same', async () => {
     const names = fc.string({ unit: fc.constantFrom(...'aA $`"\'\\!~/(){};#*'.split('')), minLength: 1 });
     const check = fc.property(names, fc.constantFrom('', "'", '"' as const), (name, quote) => {
       const text = quoteForBash(name, quote);
       const inserted = `${text.startsWith(quote) ? '' : quote}${text}${text.endsWith(quote) ? '' : quote}`;
       expect(splitLine(inserted, {})).toEqual({ words: [], current: name, quote: '' });
     });
-    fc.assert(check, { seed: 1, numRuns: 500 });
+    await fc.assert(check, { seed: 1, numRuns: 500 });
   });
 });

@@ -92,7 +92,7 @@ export function certifyServer(
 
 async function createKey(): Promise<{ readonly publicKey: KeyObject; readonly key: string }> {
   const { publicKey, privateKey } = await promisify(generateKeyPair)('rsa', { modulusLength: 2048 });
-  return { publicKey, key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString() };
+  return { publicKey, key: privateKey.export({ type: 'pkcs8', format: 'pem' }) };
 }
 
 function certify(

@@ -1,4 +1,3 @@
-import { withFields } from '../../../base/with-fields.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError, isOutage } from '../../../core/errors.js';
 import type { Consumer as BrokerConsumer, Delivery, ConsumeRequest } from '../../../core/queue-types.js';
@@ -169,22 +168,21 @@ export class AmqpChannel implements AckedChannel {
     }
     const isQuorum = queue.type === 'quorum';
     const dispatchMode = noAck ? ({ kind: 'auto' } as const) : ({ kind: 'lease', leaseMs: 0 } as const);
-    return grant.consume(
-      withFields(common, {
-        dispatchMode,
-        priority: consumer.priority,
-        exclusive,
-        single,
-        takesOver: isQuorum && rulesOf(this.host.config).takesOverByPriority,
-        rejoinsLast: isQuorum,
-        early: true,
-        pendingCredit: () => consumer.pendingCredit,
-        onReattach: (sent: Promise<void>) => {
-          if (consumer.trial !== undefined) consumer.trial.reattachment = sent;
-        },
-        ...this.selector,
-      }),
-    );
+    return grant.consume({
+      ...common,
+      dispatchMode,
+      priority: consumer.priority,
+      exclusive,
+      single,
+      takesOver: isQuorum && rulesOf(this.host.config).takesOverByPriority,
+      rejoinsLast: isQuorum,
+      early: true,
+      pendingCredit: () => consumer.pendingCredit,
+      onReattach: (sent: Promise<void>) => {
+        if (consumer.trial !== undefined) consumer.trial.reattachment = sent;
+      },
+      ...this.selector,
+    });
   }
 
   onCancel(consumer: Consumer, reason: BrokerError): void {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Confirms } from './confirms.js';
 
@@ -26,11 +26,11 @@ describe('confirms', () => {
     expect(said.slice(2)).toEqual(['ack 6 multiple']);
   });
 
-  it('report every outcome once, in whatever order the outcomes arrive', () => {
-    fc.assert(
+  it('report every outcome once, in whatever order the outcomes arrive', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.boolean(), { minLength: 1, maxLength: 30 }),
-        fc.infiniteStream(fc.nat()),
+        fc.iterator(fc.nat(), { minLength: Infinity }),
         (stored, picks) => {
           const { confirms, said } = recorder();
           const open = stored.map(() => confirms.take());

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { stringField } from '../wire/field-table.js';
 import { decodeProperties, encodeProperties } from '../wire/properties.js';
@@ -24,8 +24,8 @@ const properties: fc.Arbitrary<Properties> = fc.record({
 });
 
 describe('an added header', () => {
-  it('appears as if the publisher had sent it, and nothing else changes', () => {
-    fc.assert(
+  it('appears as if the publisher had sent it, and nothing else changes', async () => {
+    await fc.assert(
       fc.property(properties, fc.nat(), (given, value) => {
         const bytes = encodeProperties(given);
         const before = Buffer.from(bytes);

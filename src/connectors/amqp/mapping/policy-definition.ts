@@ -143,7 +143,7 @@ function delayedRetryProblem(definition: PolicyDefinition): string | undefined {
     return type === 'disabled'
       ? undefined
       : `delayed-retry-min is required when delayed-retry-type is ${String(type)}`;
-  return max !== undefined && max < min
+  return max !== undefined && Number(max) < Number(min)
     ? `delayed-retry-max (${String(max)}) must not be smaller than delayed-retry-min (${String(min)})`
     : undefined;
 }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { channelNameProblem } from '../../../core/channel-name.js';
 import { QueueChannelMapping } from './queue-channel.js';
@@ -37,13 +37,13 @@ describe('queue names', () => {
     expect(strict.channelOf('default', 'x'.repeat(242))).toHaveLength(255);
   });
 
-  it('are legal and distinct once encoded', () => {
+  it('are legal and distinct once encoded', async () => {
     const name = fc.string({
       unit: fc.constantFrom('a', '.', ':', '%', ' ', '>', 'é', '3', 'A'),
       minLength: 1,
       maxLength: 8,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(name, name, name, name, (vhostA, queueA, vhostB, queueB) => {
         const a = lenient.channelOf(lenient.vhostSegment(vhostA), queueA);
         const b = lenient.channelOf(lenient.vhostSegment(vhostB), queueB);

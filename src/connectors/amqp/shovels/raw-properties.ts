@@ -6,7 +6,7 @@ import type { ShovelMessage } from './session.js';
 
 interface ConnectionInternals {
   /** The bytes that have been read and not parsed. */
-  rest: Buffer;
+  readonly unparsed: { readonly bytes: Buffer; keepOnly(rest: Buffer): void };
   readonly frameMax: number;
   readonly channels: readonly ({ readonly buffer: { write(frame: Buffer): void } } | null)[];
   recvFrame(): unknown;
@@ -33,11 +33,11 @@ export function keepPropertiesRaw(model: ChannelModel): void {
   const connection = model.connection as unknown as ConnectionInternals;
   const decodeNext = connection.recvFrame.bind(connection);
   connection.recvFrame = () => {
-    const { rest } = connection;
+    const rest = connection.unparsed.bytes;
     if (rest.length < PROPERTIES_AT || rest[0] !== HEADER_FRAME) return decodeNext();
     const end = PAYLOAD_AT + rest.readUInt32BE(3);
     if (rest[end] !== FRAME_END) return decodeNext();
-    connection.rest = rest.subarray(end + 1);
+    connection.unparsed.keepOnly(rest.subarray(end + 1));
     const size = Number(rest.readBigUInt64BE(BODY_SIZE_AT));
     return {
       id: BASIC_CLASS,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { FieldTable, FieldValue } from '../wire/field-table.js';
 import { HeadersIndex } from './headers-index.js';
@@ -36,8 +36,8 @@ const args = fc
   );
 
 describe('the index of a headers exchange', () => {
-  it('matches like a scan of all bindings, while bindings are added and removed', () => {
-    fc.assert(
+  it('matches like a scan of all bindings, while bindings are added and removed', async () => {
+    await fc.assert(
       fc.property(
         fc.array(args, { maxLength: 12 }),
         fc.array(headers, { maxLength: 6 }),

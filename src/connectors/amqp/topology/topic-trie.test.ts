@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EMPTY_TABLE } from '../wire/field-table.js';
 import { TopicTrie } from './topic-trie.js';
@@ -36,10 +36,10 @@ describe('topic patterns', () => {
     expect(matches('a', 'A')).toBe(false);
   });
 
-  it('match like the reference implementation while many are added and removed', () => {
+  it('match like the reference implementation while many are added and removed', async () => {
     const pattern = fc.array(fc.constantFrom('a', 'b', '*', '#', ''), { maxLength: 5 });
     const key = fc.array(fc.constantFrom('a', 'b', '', 'c'), { maxLength: 5 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(pattern, { maxLength: 12 }),
         fc.array(key, { maxLength: 6 }),

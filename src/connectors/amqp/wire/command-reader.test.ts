@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CommandReader } from './command-reader.js';
 import type { CommandSink, PublishMethod } from './command-reader.js';
@@ -124,9 +124,9 @@ describe('command reader', () => {
     expect(sink.seen).toEqual(whole());
   });
 
-  it('reads the same commands wherever the stream is split', () => {
+  it('reads the same commands wherever the stream is split', async () => {
     const expected = whole();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: STREAM.length }), { maxLength: 12 }), (cuts) => {
         const { parser, sink } = reader();
         let from = 0;
@@ -139,8 +139,8 @@ describe('command reader', () => {
     );
   });
 
-  it('never throws anything but a ReplyError on garbage', () => {
-    fc.assert(
+  it('never throws anything but a ReplyError on garbage', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(STREAM.length), (garbage, at) => {
         const { parser } = reader();
         try {
@@ -256,8 +256,8 @@ describe('frame writer', () => {
     }
   });
 
-  it('writes what the parser reads, whatever the sizes of its buffers', () => {
-    fc.assert(
+  it('writes what the parser reads, whatever the sizes of its buffers', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 3000 }), { minLength: 1, maxLength: 40 }), (sizes) => {
         const writer = new FrameWriter();
         writer.setFrameMax(FRAME_MAX);

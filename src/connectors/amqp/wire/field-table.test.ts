@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { WireReader } from './bytes.js';
 import {
@@ -74,16 +74,16 @@ describe('field table codec', () => {
     expect(decodeTable(bytes)).toEqual(table);
   });
 
-  it('round-trips every table with its type tags', () => {
-    fc.assert(
+  it('round-trips every table with its type tags', async () => {
+    await fc.assert(
       fc.property(anyTable(), (table) => {
         expect(decodeTable(encodeTable(table))).toEqual(table);
       }),
     );
   });
 
-  it('passes over values without decoding them', () => {
-    fc.assert(
+  it('passes over values without decoding them', async () => {
+    await fc.assert(
       fc.property(anyTable(), (table) => {
         const bytes = encodeTable(table);
         const reader = new WireReader(bytes, 4);
@@ -97,15 +97,15 @@ describe('field table codec', () => {
     );
   });
 
-  it('refuses every truncation and any garbage with a ReplyError', () => {
-    fc.assert(
+  it('refuses every truncation and any garbage with a ReplyError', async () => {
+    await fc.assert(
       fc.property(anyTable(), fc.nat(), (table, cut) => {
         const bytes = encodeTable(table);
         const part = bytes.subarray(0, cut % bytes.length);
         expect(() => decodeTable(part)).toThrow(ReplyError);
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (garbage) => {
         try {
           readEntries(new WireReader(Buffer.from(garbage)));

@@ -1,7 +1,4 @@
-/*
- * Big-endian integers for the frames of every message. Node.js 20 does not inline Buffer's methods, which makes them several times
- * slower than these functions. The caller checks the bounds.
- */
+// Big-endian integers for the frames of every message. Unlike Buffer's methods, these never throw: the caller checks the bounds.
 
 export function readShort(bytes: Uint8Array, at: number): number {
   return ((bytes[at] as number) << 8) | (bytes[at + 1] as number);

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EMPTY_TABLE, stringField } from './field-table.js';
 import type { FieldTable } from './field-table.js';
@@ -97,13 +97,13 @@ describe('method codec', () => {
     for (const [bytes, hex] of golden) expect(bytes.toString('hex')).toBe(hex);
   });
 
-  it('reads back every method with any arguments', () => {
+  it('reads back every method with any arguments', async () => {
     for (const name of Object.keys(METHODS) as MethodName[]) {
       const shape = shapeOf(name);
       const args = fc.record(
         Object.fromEntries(shape.fields.map(([field, type]) => [field, ARBITRARY[type]()])),
       );
-      fc.assert(
+      await fc.assert(
         fc.property(args, (value) => {
           const bytes = encodeMethod(name, value as never);
           const method = decodeMethod(bytes, 0, bytes.length);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EMPTY_TABLE, encodeTable, stringField } from './field-table.js';
 import { decodeProperties, encodeProperties, NO_PROPERTIES } from './properties.js';
@@ -40,8 +40,8 @@ describe('properties codec', () => {
     expect(bytes.toString('hex')).toBe('9084' + '0a746578742f706c61696e' + '02' + '026d31' + '0163');
   });
 
-  it('round-trips any properties, and the scan agrees with the decoder', () => {
-    fc.assert(
+  it('round-trips any properties, and the scan agrees with the decoder', async () => {
+    await fc.assert(
       fc.property(anyProperties, (properties) => {
         const bytes = encodeProperties(properties);
         expect(decodeProperties(bytes)).toEqual(properties);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { QueueChannelMapping } from '../mapping/queue-channel.js';
 import { ReplyError } from './reply.js';
@@ -25,9 +25,9 @@ describe('a reply text', () => {
     expect(replyTo(explanation)).toHaveLength(255);
   });
 
-  it('keeps the rule and the setting of a refused name, whatever the name holds', () => {
+  it('keeps the rule and the setting of a refused name, whatever the name holds', async () => {
     const unit = fc.constantFrom('a', 'é', '€', '😀', "'", '"', ' ', "' ", " '", '\n', 'name');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit, minLength: 30, maxLength: 255, size: 'max' }), (rest) => {
         const name = `a:${rest}`;
         for (const text of [

@@ -19,6 +19,11 @@ import type { EndpointContext } from './context.js';
 const ACCESS_KEY = /^[\x21-\x7e]{1,128}$/;
 const ANONYMOUS = 'anonymous';
 
+interface LazyOperation {
+  readonly service: string;
+  readonly operation: ServiceOperation<EndpointContext>;
+}
+
 /** Turns a request into the call of an operation, with its caller's identity, namespace and rights. */
 export class Calls {
   readonly #host: CallHost;
@@ -73,7 +78,7 @@ export class Calls {
   ofLazyService(
     exchange: Exchange,
     config: AwsConfig,
-    { operation }: { readonly service: string; readonly operation: ServiceOperation<EndpointContext> },
+    { operation }: LazyOperation,
     input: Input,
   ): Call<EndpointContext> {
     const { clients } = this.#services;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { escapeJson, isPlainJson } from './json-text.js';
 
@@ -14,10 +14,10 @@ it('matches JSON.stringify for every character at every position in a 32-bit wor
     for (let at = 0; at < 10; at++) compare('x'.repeat(at) + String.fromCharCode(code) + 'x'.repeat(9 - at));
 });
 
-it('matches JSON.stringify for any text, also across a chunk boundary', () => {
+it('matches JSON.stringify for any text, also across a chunk boundary', async () => {
   const text = fc.oneof(fc.string({ unit: 'binary' }), fc.string({ unit: 'binary-ascii' }), fc.string());
   const lead = fc.oneof(fc.nat(8), fc.integer({ min: 16_370, max: 16_390 }));
-  fc.assert(
+  await fc.assert(
     fc.property(lead, text, (count, rest) => compare('x'.repeat(count) + rest)),
     { numRuns: 500 },
   );

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { attributesMd5, decodeAttributes, encodeAttributes } from './message-attributes.js';
 import type { MessageAttribute } from './message-attributes.js';
@@ -48,13 +48,13 @@ describe('MD5 of message attributes', () => {
 });
 
 describe('canonical form', () => {
-  it('decodes what it encoded, sorted by name', () => {
+  it('decodes what it encoded, sorted by name', async () => {
     const attribute = fc.record({
       name: fc.stringMatching(/^[A-Za-z0-9_.-]{1,20}$/),
       dataType: fc.constantFrom('String', 'Number', 'String.x'),
       value: fc.oneof(fc.string({ unit: 'grapheme', minLength: 1 }), fc.uint8Array({ minLength: 1 })),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.uniqueArray(attribute, { selector: ({ name }) => name, maxLength: 10 }),
         (attributes) => {

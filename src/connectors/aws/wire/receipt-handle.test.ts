@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeReceiptHandle, encodeReceiptHandle } from './receipt-handle.js';
 
 describe('receipt handles', () => {
-  it('decode to the fields that they were encoded from', () => {
+  it('decode to the fields that they were encoded from', async () => {
     const handle = fc.record({
       channel: fc.string({ unit: 'grapheme', minLength: 1, maxLength: 100 }),
       sequence: fc.nat(Number.MAX_SAFE_INTEGER),
@@ -11,7 +11,7 @@ describe('receipt handles', () => {
       leaseEndsAt: fc.nat(Number.MAX_SAFE_INTEGER),
       leaseSeconds: fc.nat(0xffff),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(handle, (value) => {
         expect(decodeReceiptHandle(encodeReceiptHandle(value))).toEqual(value);
       }),

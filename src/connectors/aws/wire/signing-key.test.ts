@@ -1,12 +1,12 @@
 import { createHmac } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SigningKey } from './signing-key.js';
 
 describe('a signing key', () => {
-  it('matches HMAC-SHA-256 for consecutive texts of any length', () => {
+  it('matches HMAC-SHA-256 for consecutive texts of any length', async () => {
     const ascii = fc.string({ maxLength: 400 }).filter((text) => /^[\x20-\x7e]*$/.test(text));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), fc.array(ascii, { minLength: 1 }), (bytes, texts) => {
         const key = new SigningKey(bytes);
         for (const text of texts) {

@@ -1,6 +1,6 @@
 import { createHash, createHmac } from 'node:crypto';
 import { SignatureV4 } from '@smithy/signature-v4';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isSignedWith, readSignature, timeOf } from './sigv4.js';
 import type { SignedRequest } from './sigv4.js';
@@ -124,7 +124,7 @@ function passes(request: SignedRequest, secret = SECRET): boolean {
 describe('signature version 4', () => {
   it("agrees with Amazon's signer in the header form, and notices every change", async () => {
     await fc.assert(
-      fc.asyncProperty(plan, async (made) => {
+      fc.property(plan, async (made) => {
         const signed = await signer(made.region).sign(unsigned(made), { signingDate: made.at });
         const request = received(signed, made.body);
         expect(passes(request)).toBe(true);
@@ -142,7 +142,7 @@ describe('signature version 4', () => {
 
   it("agrees with Amazon's signer in the presigned form", async () => {
     await fc.assert(
-      fc.asyncProperty(plan, async (made) => {
+      fc.property(plan, async (made) => {
         const signed = await signer(made.region).presign(
           { ...unsigned(made), method: 'GET' },
           { signingDate: made.at, expiresIn: 60 },
@@ -171,8 +171,8 @@ describe('signature version 4', () => {
     expect(readSignature({ ...request, url: '/?a=1' })).toEqual({ kind: 'unsigned' });
   });
 
-  it('never throws on malformed input', () => {
-    fc.assert(
+  it('never throws on malformed input', async () => {
+    await fc.assert(
       fc.property(fc.string({ maxLength: 200 }), fc.string({ maxLength: 200 }), (authorization, query) => {
         for (const text of [authorization, `AWS4-HMAC-SHA256 ${authorization}`, undefined]) {
           const request: SignedRequest = {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BrokerError } from '../../../core/errors.js';
 import { GCP_LIMITS } from '../config.js';
@@ -78,7 +78,7 @@ describe('filters', () => {
     expect(() => compileFilter(filter)).toThrow(BrokerError);
   });
 
-  it('compile any text or refuse it with invalid-argument', () => {
+  it('compile any text or refuse it with invalid-argument', async () => {
     const piece = fc.constantFrom(
       'attributes',
       '.',
@@ -97,7 +97,7 @@ describe('filters', () => {
       '-',
       'k',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 30 }), (pieces) => {
         try {
           compileFilter(pieces.join(' '))(attributes);
@@ -108,7 +108,7 @@ describe('filters', () => {
     );
   });
 
-  it('combine the results of their parts', () => {
+  it('combine the results of their parts', async () => {
     interface Part {
       readonly text: string;
       readonly holds: boolean;
@@ -154,7 +154,7 @@ describe('filters', () => {
         })),
       ),
     }));
-    fc.assert(
+    await fc.assert(
       fc.property(whole, ({ text, holds }) => {
         fc.pre(Buffer.byteLength(text) <= GCP_LIMITS.filterBytesMax);
         expect([text, compileFilter(text)(own)]).toEqual([text, holds]);

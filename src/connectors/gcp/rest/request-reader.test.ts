@@ -1,5 +1,5 @@
 import { toJson, type DescMessage } from '@bufbuild/protobuf';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { StatusError } from '../errors.js';
 import {
@@ -182,7 +182,7 @@ describe('a REST request', () => {
     expect(refusalOf(message, parts)).toContain(text);
   });
 
-  it('is parsed or refused, whatever its content', () => {
+  it('is parsed or refused, whatever its content', async () => {
     const names = fc.constantFrom(
       'messages',
       'data',
@@ -201,7 +201,7 @@ describe('a REST request', () => {
       TopicSchema,
       UpdateSubscriptionRequestSchema,
     );
-    fc.assert(
+    await fc.assert(
       fc.property(schema, tree, fc.string(), (message, body, query) => {
         try {
           read(message, { body, query });

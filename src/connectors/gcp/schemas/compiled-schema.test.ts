@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { StepBudget, StepLimitError } from '../../../base/step-budget.js';
 import { Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
@@ -245,13 +245,13 @@ describe('Protocol Buffers', () => {
   });
 });
 
-it('compiles any definition or throws a SchemaError', { timeout: 120_000 }, () => {
+it('compiles any definition or throws a SchemaError', { timeout: 120_000 }, async () => {
   const text = fc.oneof(
     fc.json(),
     fc.string({ unit: 'binary' }),
     fc.constantFrom('message', 'record', '{"type":'),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(Schema_Type.AVRO, Schema_Type.PROTOCOL_BUFFER),
       text,
@@ -275,7 +275,7 @@ it('compiles any definition or throws a SchemaError', { timeout: 120_000 }, () =
   );
 });
 
-it('accepts or refuses any data for a valid schema', () => {
+it('accepts or refuses any data for a valid schema', async () => {
   const avro = JSON.stringify({
     type: 'record',
     name: 'Any',
@@ -313,7 +313,7 @@ it('accepts or refuses any data for a valid schema', () => {
     changed,
     fc.uint8Array({ maxLength: 200 }).map((bytes) => Buffer.from(bytes)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...schemas),
       fc.constantFrom('JSON', 'BINARY'),

@@ -1,4 +1,3 @@
-import { withFields } from '../../../base/with-fields.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { LeaseToken, Settlement, SettleRequest, SettleResult } from '../../../core/queue-types.js';
 import { status } from '../../../transport/grpc/status-codes.js';
@@ -227,7 +226,7 @@ export async function settle(
     // The streams ask for more in a microtask. Waiting for it lets the returned messages go out as one batch.
     await Promise.resolve();
   }
-  const settled = broker.settle(withFields(request, { inOrder }));
+  const settled = broker.settle({ ...request, inOrder });
   if (settlement.kind === 'extend') {
     subscription.held.extend(channel, tokens, clock.now() + settlement.leaseMs);
   } else {

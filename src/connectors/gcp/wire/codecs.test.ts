@@ -1,6 +1,6 @@
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MalformedMessage } from '../../../base/protobuf/reader.js';
 import { ProtobufWriter } from '../../../base/protobuf/writer.js';
@@ -52,8 +52,8 @@ const idsOf = (list: AckIdList): string[] =>
 describe('PublishRequest', () => {
   const message = fc.record({ data: bytes, attributes, orderingKey: text, messageId: text });
 
-  it('decodes what the generated codec wrote', () => {
-    fc.assert(
+  it('decodes what the generated codec wrote', async () => {
+    await fc.assert(
       fc.property(text, fc.array(message, { maxLength: 5 }), (topic, messages) => {
         const encoded = toBinary(PublishRequestSchema, create(PublishRequestSchema, { topic, messages }));
         const view = decodePublishRequest(Buffer.concat([unknownField, encoded, unknownField]));
@@ -117,8 +117,8 @@ describe('PublishRequest', () => {
     }
   });
 
-  it('survives any bytes', () => {
-    fc.assert(
+  it('survives any bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (garbage) => {
         for (const decode of [
           decodePublishRequest,
@@ -138,8 +138,8 @@ describe('PublishRequest', () => {
   });
 });
 
-it('PublishResponse is what the generated codec reads', () => {
-  fc.assert(
+it('PublishResponse is what the generated codec reads', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.bigInt({ min: 0n, max: 10n ** 17n }).map(String)), (messageIds) => {
       expect(fromBinary(PublishResponseSchema, encodePublishResponse(messageIds)).messageIds).toEqual(
         messageIds,
@@ -151,8 +151,8 @@ it('PublishResponse is what the generated codec reads', () => {
 describe('requests of subscribers', () => {
   const ids = fc.array(text, { maxLength: 20 });
 
-  it('AcknowledgeRequest', () => {
-    fc.assert(
+  it('AcknowledgeRequest', async () => {
+    await fc.assert(
       fc.property(text, ids, (subscription, ackIds) => {
         const encoded = toBinary(
           AcknowledgeRequestSchema,
@@ -165,8 +165,8 @@ describe('requests of subscribers', () => {
     );
   });
 
-  it('ModifyAckDeadlineRequest', () => {
-    fc.assert(
+  it('ModifyAckDeadlineRequest', async () => {
+    await fc.assert(
       fc.property(text, ids, int32, (subscription, ackIds, ackDeadlineSeconds) => {
         const encoded = toBinary(
           ModifyAckDeadlineRequestSchema,
@@ -180,11 +180,12 @@ describe('requests of subscribers', () => {
     );
   });
 
-  it('PullRequest', () => {
-    fc.assert(
+  it('PullRequest', async () => {
+    await fc.assert(
       fc.property(text, fc.boolean(), int32, (subscription, returnImmediately, maxMessages) => {
         const encoded = toBinary(
           PullRequestSchema,
+          // eslint-disable-next-line @typescript-eslint/no-deprecated -- Clients still send this field.
           create(PullRequestSchema, { subscription, returnImmediately, maxMessages }),
         );
         const view = decodePullRequest(Buffer.concat([encoded, unknownField]));
@@ -193,9 +194,9 @@ describe('requests of subscribers', () => {
     );
   });
 
-  it('StreamingPullRequest', () => {
+  it('StreamingPullRequest', async () => {
     const int64 = fc.maxSafeInteger();
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.record({
           subscription: text,
@@ -255,9 +256,9 @@ describe('received messages', () => {
   });
   const parts = fc.record({ token, data: bytes, fields, deliveryAttempt: fc.nat(200) });
 
-  it('are what the generated codec reads, in both responses', () => {
+  it('are what the generated codec reads, in both responses', async () => {
     const seed = ackIdSeed('s');
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(parts, { maxLength: 6 }),
         fc.boolean(),
@@ -298,8 +299,8 @@ describe('received messages', () => {
     );
   });
 
-  it('keep their fields through the store', () => {
-    fc.assert(
+  it('keep their fields through the store', async () => {
+    await fc.assert(
       fc.property(fields, (sent) => {
         const encoded = encodeMessageFields(sent);
         expect(decodeMessageFields(encoded)).toEqual(sent);
@@ -309,8 +310,8 @@ describe('received messages', () => {
     );
   });
 
-  it('have the same encoding whether written in place or from text', () => {
-    fc.assert(
+  it('have the same encoding whether written in place or from text', async () => {
+    await fc.assert(
       fc.property(fields, (sent) => {
         const request = create(PublishRequestSchema, {
           messages: [{ attributes: Object.fromEntries(sent.attributes), orderingKey: sent.orderingKey }],
@@ -341,8 +342,8 @@ describe('ack ids', () => {
   });
   const read = (id: string, seed: number) => readAckId(Buffer.from(id), 0, Buffer.byteLength(id), seed);
 
-  it('round-trip, also from inside a larger buffer', () => {
-    fc.assert(
+  it('round-trip, also from inside a larger buffer', async () => {
+    await fc.assert(
       fc.property(token, fc.integer({ min: 0, max: 2 ** 32 - 1 }), (sent, seed) => {
         const id = ackId(seed, sent);
         expect(id).toMatch(/^[A-Za-z0-9_-]+$/);

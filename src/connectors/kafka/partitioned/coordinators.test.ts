@@ -112,7 +112,7 @@ describe('a transaction whose group is in another partition', () => {
     await calls.byKey('g', 'announceOffsets', commitOf(7));
     expect(await offset()).toBe('unstable');
     await advance(5_000);
-    await expect.poll(offset, POLL).toBe(-1);
+    await expect.poll(() => offset(), POLL).toBe(-1);
   });
 });
 

@@ -7,7 +7,7 @@ import { queuesInfo } from './queues-info.js';
 import { queuesUpstream } from './queues-upstream.js';
 import { receiveQueueMessages } from './receive-queue-messages.js';
 import { sendEvent } from './send-event.js';
-import { sendEventsStream } from './send-events-stream.js';
+import { sendConfirmedEventsStream, sendEventsStream } from './send-events-stream.js';
 import { sendQueueMessage } from './send-queue-message.js';
 import { sendQueueMessagesBatch } from './send-queue-messages-batch.js';
 import { sendRequest } from './send-request.js';
@@ -22,9 +22,7 @@ export const NATIVE_OPERATIONS: Readonly<Record<string, Operation>> = {
   Ping: unary(wire.Empty, wire.PingResult, ping),
   SendEvent: unary(wire.Event, wire.Result, sendEvent),
   SendEventsStream: streaming('bidi', wire.Event, wire.Result, sendEventsStream),
-  [CONFIRMED_EVENTS]: streaming('bidi', wire.Event, wire.Result, (service, call) =>
-    sendEventsStream(service, call, { confirmLive: true }),
-  ),
+  [CONFIRMED_EVENTS]: streaming('bidi', wire.Event, wire.Result, sendConfirmedEventsStream),
   SubscribeToEvents: streaming(
     'server-stream',
     wire.Subscribe,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { fromBase64 } from './base64.js';
 import { parseJson, writeJson } from './json-text.js';
@@ -73,7 +73,7 @@ describe('messages as JSON', () => {
     expect(() => batch.decode('{"Messages":[1]}')).toThrow('kubemq.QueueMessage must be an object');
   });
 
-  it('round-trip', () => {
+  it('round-trip', async () => {
     const tags = fc.array(fc.tuple(fc.string(), fc.string())).map((pairs) => new Map(pairs));
     const made = fc.record({
       clientId: fc.string({ unit: 'binary' }),
@@ -83,7 +83,7 @@ describe('messages as JSON', () => {
       executed: fc.boolean(),
       tags,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(made, fc.constantFrom('', '\t'), (message, indent) => {
         const read = response.decode(writeJson(response.toJson(message), indent));
         expect(read).toMatchObject({ ...message, body: expect.anything() as unknown });
@@ -93,13 +93,13 @@ describe('messages as JSON', () => {
     );
   });
 
-  it('read any text as a message or refuse it', () => {
+  it('read any text as a message or refuse it', async () => {
     const json = fc.oneof(
       fc.string(),
       fc.json(),
       fc.jsonValue().map((value) => JSON.stringify({ Tags: value, Body: value, Messages: [value] })),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(json, (text) => {
         for (const type of [event, batch]) {
           try {

@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { loadSync, type MessageTypeDefinition, type MethodDefinition } from '@grpc/proto-loader';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MalformedMessage } from '../../../base/protobuf/reader.js';
 import * as messages from './messages.js';
@@ -120,8 +120,8 @@ describe("KubeMQ's messages, compared with protobuf.js", () => {
 
   it.each([...cases.values()].map((each) => [each.typeName, each] as const))(
     '%s round-trips in both directions',
-    (typeName, { encode, decode, ours }) => {
-      fc.assert(
+    async (typeName, { encode, decode, ours }) => {
+      await fc.assert(
         fc.property(arbitraryOf(typeName), (value) => {
           const theirs = encode(value);
           const back = ours.encode(ours.decode(theirs));
@@ -132,8 +132,8 @@ describe("KubeMQ's messages, compared with protobuf.js", () => {
     },
   );
 
-  it('reads any bytes as a message or refuses them, and never hangs or reads beyond them', () => {
-    fc.assert(
+  it('reads any bytes as a message or refuses them, and never hangs or reads beyond them', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         for (const { ours } of cases.values()) {
           try {
@@ -149,11 +149,11 @@ describe("KubeMQ's messages, compared with protobuf.js", () => {
 
   it.each(['QueueMessage', 'SendQueueMessageResult'] as const)(
     'encodes and decodes %s with its specialized codec like the declared one',
-    (typeName) => {
+    async (typeName) => {
       const ours = messages[typeName] as unknown as MessageType<Fields>;
       const declared = message(ours.fields);
       const { serialize } = definition[`kubemq.${typeName}`] as MessageTypeDefinition<object, object>;
-      fc.assert(
+      await fc.assert(
         fc.property(arbitraryOf(typeName), fc.uint8Array({ maxLength: 40 }), (value, noise) => {
           const bytes = Buffer.concat([serialize(value), noise]);
           const wanted = outcomeOf(() => declared.decode(bytes));

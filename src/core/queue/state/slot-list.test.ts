@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CHUNK_SLOTS, MessageTable, NO_SLOT, SLOT_BYTES } from './message-table.js';
 import { SlotList } from './slot-list.js';
@@ -26,12 +26,12 @@ class WatchedTable extends MessageTable {
 }
 
 describe('slot list', () => {
-  it('is an array that never moves its elements', () => {
+  it('is an array that never moves its elements', async () => {
     const step = fc.tuple(
       fc.constantFrom('append' as const, 'insert' as const, 'remove' as const),
       fc.nat(1000),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step), (steps) => {
         const table = new MessageTable();
         const list = new SlotList();

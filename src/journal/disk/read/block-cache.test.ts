@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BlockCache, view } from './block-cache.js';
 import type { BlockSource } from './block-cache.js';
@@ -63,7 +63,7 @@ const reads = fc.array(
 describe("the block cache's reused buffers", () => {
   it('never change while a reader holds a view of them', async () => {
     await fc.assert(
-      fc.asyncProperty(reads, fc.integer({ min: 1, max: 8 }), async (list, atOnce) => {
+      fc.property(reads, fc.integer({ min: 1, max: 8 }), async (list, atOnce) => {
         const scene = new Scene();
         for (let i = 0; i < list.length; i += atOnce) {
           await Promise.all(

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EntryWriter } from '../../../core/records/entry-writer.js';
 import { Arenas } from '../../recent/arenas.js';
@@ -63,14 +63,14 @@ class Scene {
 }
 
 describe('reused arenas', () => {
-  it('never change while a reader holds a view of them', () => {
+  it('never change while a reader holds a view of them', async () => {
     const step = fc.record({
       writer: fc.nat(1),
       size: fc.oneof(fc.integer({ min: 1, max: 5000 }), fc.integer({ min: 100_000, max: 1_500_000 })),
       read: fc.boolean(),
       commit: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 20, maxLength: 60 }), (steps) => {
         const scene = new Scene();
         for (const { writer, size, read, commit } of steps) {

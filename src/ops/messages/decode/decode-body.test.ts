@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
 import { decodeBody, DECODING_LIMITS, type DecodedBody } from './decode-body.js';
@@ -51,9 +51,9 @@ describe('decodeBody', () => {
     expect(decode(body)).toMatchObject({ body, layers: [], notes: [] });
   });
 
-  it('never takes text for protobuf', () => {
+  it('never takes text for protobuf', async () => {
     const character = fc.constantFrom(...'\t\n\r (08@HPhpx*2:"!%ä€'.split(''));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: character }), (text) => decode(text).layers.length === 0),
       { seed: 1, numRuns: 2000 },
     );
@@ -99,9 +99,9 @@ describe('decodeBody', () => {
     });
   });
 
-  it('changes no input, and writes JSON within the limit for any bytes', () => {
+  it('changes no input, and writes JSON within the limit for any bytes', async () => {
     const bytes = fc.array(fc.constantFrom(0, 1, 2, 8, 10, 11, 12, 13, 18, 65, 128, 255), { maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, (given) => {
         const body = Buffer.from(given);
         const decoded = decodeAtOnce({ body, attributes: new Map() }, [], 24);

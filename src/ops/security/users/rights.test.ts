@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 import { AccessPolicy } from '../../../core/access/policy.js';
-import type { ChannelName } from '../../../core/channel-name.js';
 import { policyWithUsers } from './rights.js';
 
 const policy = policyWithUsers(
@@ -23,5 +22,5 @@ it.each([
   ['ann\0group:shop\0\0', 'orders', false],
   ['ann\0\0', 'filed', false],
 ])('the principal %j has a right to %s: %s', (principal, channel, expected) => {
-  expect(policy.grantsOf(principal).of(channel as ChannelName) !== 0).toBe(expected);
+  expect(policy.grantsOf(principal).of(channel) !== 0).toBe(expected);
 });

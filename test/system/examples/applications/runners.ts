@@ -69,7 +69,7 @@ export const vitest: Runner = {
     const modules = join(folder, 'node_modules');
     mkdirSync(modules);
     symlinkSync(ROOT, join(modules, 'polymq'));
-    for (const name of ['@google-cloud', '@vitest', 'vitest'])
+    for (const name of ['@google-cloud', 'vitest'])
       symlinkSync(join(ROOT, 'node_modules', name), join(modules, name));
     return [process.execPath, 'node_modules/vitest/vitest.mjs', 'run', '--config=rounds.config.mjs'];
   },

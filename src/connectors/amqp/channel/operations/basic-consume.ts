@@ -1,4 +1,3 @@
-import { withFields } from '../../../../base/with-fields.js';
 import { BrokerError } from '../../../../core/errors.js';
 import { erlangType } from '../../mapping/publish-properties.js';
 import { integerOf } from '../../mapping/queue-arguments.js';
@@ -39,10 +38,8 @@ export function basicConsume(channel: AmqpChannel, args: Args): void | Promise<v
     return (queue.type === 'stream' ? readRemote : consumeRemote)(channel, options, args);
   const first = firstSequence(host, options, (time) => options.grant.sequenceAt(queue.channel, time));
   if (typeof first !== 'number')
-    return first.then((streamSequence) =>
-      beginIfOpen(channel, withFields(options, { streamSequence }), args),
-    );
-  begin(channel, withFields(options, { streamSequence: first }), args);
+    return first.then((streamSequence) => beginIfOpen(channel, { ...options, streamSequence }, args));
+  begin(channel, { ...options, streamSequence: first }, args);
 }
 
 /**
@@ -92,7 +89,7 @@ function firstSequence<T>(host: ChannelHost, asked: Asked, sequenceAt: (time: nu
 async function consumeRemote(channel: AmqpChannel, asked: Asked, { nowait }: Args): Promise<void> {
   const { grant, queue, tag } = asked;
   try {
-    const consumer = channel.addConsumer(withFields(asked, { streamSequence: 0 }), {});
+    const consumer = channel.addConsumer({ ...asked, streamSequence: 0 }, {});
     let awaited: Promise<void> | undefined;
     do {
       awaited = consumer.trial?.reattachment;
@@ -115,7 +112,7 @@ async function readRemote(channel: AmqpChannel, asked: Asked, args: Args): Promi
   const { grant, queue } = asked;
   await grant.refresh([queue.channel], { waitsForLeader: true });
   const first = await firstSequence(host, asked, (time) => searchSequenceAt(grant, queue.channel, time));
-  await beginIfOpen(channel, withFields(asked, { streamSequence: first }), args);
+  await beginIfOpen(channel, { ...asked, streamSequence: first }, args);
 }
 
 async function beginIfOpen(channel: AmqpChannel, options: ConsumerOptions, args: Args): Promise<void> {

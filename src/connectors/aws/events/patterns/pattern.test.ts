@@ -55,7 +55,7 @@ const CASES: readonly (readonly [pattern: object, matched: object, missed: objec
   [{ a: [{ exists: true }] }, { a: '' }, { a: { b: 1 } }],
   [{ a: [{ exists: true }] }, { a: null }, { a: [] }],
   [{ a: [{ exists: false }] }, {}, { a: null }],
-  [{ constructor: [{ exists: false }] }, {}, { constructor: 1 }],
+  [Object.fromEntries([['constructor', [{ exists: false }]]]), {}, { constructor: 1 }],
   [
     { k: [1], $or: [{ a: [1] }, { b: [2] }] },
     { k: 1, b: 2 },

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ContentError } from '../../../../input/files/problem.js';
 import { parseHocon } from './index.js';
@@ -40,7 +40,7 @@ describe('HOCON', () => {
     expect({}).not.toHaveProperty('polluted');
   });
 
-  it('throws only ContentError for any sequence of tokens', () => {
+  it('throws only ContentError for any sequence of tokens', async () => {
     const token = fc.constantFrom(...'a b. a= b+= a{ } [ ] , " ${a} ${?b} ${ \n null'.split(' '), ' ');
     const property = fc.property(fc.array(token), (tokens) => {
       try {
@@ -49,6 +49,6 @@ describe('HOCON', () => {
         expect(error).toBeInstanceOf(ContentError);
       }
     });
-    fc.assert(property, { seed: 1, numRuns: 3000 });
+    await fc.assert(property, { seed: 1, numRuns: 3000 });
   });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { MessageAttribute } from '../../wire/message-attributes.js';
 import { AttributeError } from '../attribute-error.js';
@@ -277,7 +277,7 @@ function checked(policy: Json, scope: FilterScope): string | undefined {
 }
 
 describe('against the reference', () => {
-  it('gives the same results on bodies', () => {
+  it('gives the same results on bodies', async () => {
     let compared = 0;
     const property = fc.property(
       policies,
@@ -296,11 +296,11 @@ describe('against the reference', () => {
         }
       },
     );
-    fc.assert(property, { numRuns: 1_500, seed: 1 });
+    await fc.assert(property, { numRuns: 1_500, seed: 1 });
     expect(compared).toBeGreaterThan(1_000);
   });
 
-  it('gives the same results on attributes', () => {
+  it('gives the same results on attributes', async () => {
     const value = fc.oneof(
       texts.filter((one) => one !== '').map((one): [string, string, unknown[]] => ['String', one, [one]]),
       numbers.map((one): [string, string, unknown[]] => ['Number', String(one), [one]]),
@@ -331,10 +331,10 @@ describe('against the reference', () => {
         );
       }
     });
-    fc.assert(property, { numRuns: 1_500, seed: 2 });
+    await fc.assert(property, { numRuns: 1_500, seed: 2 });
   });
 
-  it('throws only AttributeError, whatever the JSON', () => {
+  it('throws only AttributeError, whatever the JSON', async () => {
     const property = fc.property(fc.json({ maxDepth: 5 }), (json) => {
       for (const scope of ['attributes', 'body'] as const) {
         try {
@@ -345,7 +345,7 @@ describe('against the reference', () => {
         }
       }
     });
-    fc.assert(property, { numRuns: 800, seed: 3 });
+    await fc.assert(property, { numRuns: 800, seed: 3 });
   });
 });
 

@@ -144,7 +144,7 @@ export class Signing {
       (bytes) => sign('sha256', bytes, privateKey),
     );
     const value: SigningRecord = {
-      privateKey: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
+      privateKey: privateKey.export({ type: 'pkcs8', format: 'pem' }),
       certificate: toPem(certificate),
     };
     try {

@@ -1,4 +1,3 @@
-import { withFields } from '../../../../base/with-fields.js';
 import type { Delivery, ReceiveRequest } from '../../../../core/queue-types.js';
 import { InjectedFault } from '../../../../core/ports/faults.js';
 import { Pieces } from '../../../../transport/http1/pieces.js';
@@ -174,7 +173,7 @@ async function receive(
     waitMs === 0
       ? { deliveries: await shortPoll(call, request), isUnwanted: mayHaveGivenUp() && call.isPeerGone() }
       : await call.whileConnected(async (signal) => ({
-          deliveries: await broker.receive(withFields(request, { signal })),
+          deliveries: await broker.receive({ ...request, signal }),
           isUnwanted: signal.aborted,
         }));
   if (isUnwanted && deliveries.length > 0) {

@@ -1,5 +1,5 @@
 import avro from 'avsc';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
 import type { DecodedStep } from '../../../kit/decoding/body-decoder.js';
@@ -74,7 +74,7 @@ describe('Avro', () => {
         { maxLength: 3 },
       ),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(orders, (order) => {
         const bytes = library.toBuffer(order);
         expect(encode(JSON.stringify(order))).toEqual(bytes);
@@ -221,6 +221,27 @@ describe('JSON Schema', () => {
     expect(() => decode(Buffer.from('{"a'))).toThrow('not JSON');
   });
 
+  const draft = (name: string) => ({ $schema: `http://json-schema.org/${name}/schema#` });
+  const numberAt = (ref: string) => ({ properties: { id: { $ref: ref } } });
+  it.each<[string, object]>([
+    ['draft 6', { ...draft('draft-06'), properties: { id: { type: 'number' } } }],
+    ['a reference in another draft', { ...draft('draft/2020-12'), ...numberAt('old.json') }],
+    ['an anchor', { ...numberAt('#n'), $defs: { n: { $anchor: 'n', type: 'number' } } }],
+    ['a property as a target', { properties: { n: { type: 'number' }, id: { $ref: '#/properties/n' } } }],
+    ['a $ref at its root', { $ref: '#/definitions/a', definitions: { a: numberAt('old.json') } }],
+    ['a $ref to its root', { properties: { next: { $ref: '#' }, id: { type: 'number' } } }],
+    [
+      'broken unused definitions',
+      { ...numberAt('old.json'), $defs: { a: { $id: 'x' }, b: { $id: 'x', $ref: 'y' } } },
+    ],
+  ])('validates a schema with %s', async (_name, schema) => {
+    const { encode } = await codecOf('JSON', schema, {
+      'old.json': { ...draft('draft-04'), type: 'number' },
+    });
+    expect(encode('{"id":1,"next":{}}').toString()).toBe('{"id":1,"next":{}}');
+    expect(() => encode('{"id":"x"}')).toThrow(/at #\/id: .*Expected "number"/);
+  });
+
   it('interrupts a pattern that would run for ever', async () => {
     const { encode } = await codecOf('JSON', { pattern: '^(a+)+$' });
     expect(() => encode(`"${'a'.repeat(60)}b"`)).toThrow('validating it takes more than');
@@ -238,7 +259,7 @@ describe('any bytes', () => {
       ),
     ];
     const bytes = fc.array(fc.constantFrom(0, 0, 1, 2, 2, 4, 8, 10, 26, 34, 58, 128, 255), { maxLength: 10 });
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, fc.constantFrom(...codecs), (given, { step }) => {
         try {
           const { body, cutReason } = step(Buffer.from(given));

@@ -4,6 +4,8 @@ import { validate, type Schema, type SchemaDraft, type ValidationResult } from '
 import { readBodyJson } from '../../../../base/body-json.js';
 import { isObject } from '../../../../base/json.js';
 import { problemOf, SchemaError } from '../../../kit/schemas/schema-error.js';
+import { bundleOf } from '../formats/json-schema/bundle.js';
+import type { JsonSchema } from '../formats/json-schema/keywords.js';
 import type { ParsedJsonSchema } from '../formats/json-schema/parse.js';
 import { JSON_ENCODING, looksLikeJson, type Codec } from './codec.js';
 
@@ -46,15 +48,8 @@ function withoutPadding(json: Buffer): Buffer {
 }
 
 function validateInTime(parsed: ParsedJsonSchema, value: unknown): ValidationResult {
-  // The parser has resolved every `$ref`, so the library gets each as a key into a table.
-  const { root, targets } = structuredClone<{
-    root: Schema | boolean;
-    targets: ReadonlyMap<Schema, Schema | boolean>;
-  }>({ root: parsed.root, targets: parsed.targets });
-  const lookup: Record<string, Schema | boolean> = {};
-  for (const [index, [schema, target]] of [...targets].entries())
-    lookup[(schema.$ref = String(index))] = target;
-  const run = (): ValidationResult => validate(value, root, draftOf(root), lookup);
+  const schema = bundleOf(parsed) as Schema;
+  const run = (): ValidationResult => validate(value, schema, { defaultDraft: draftOf(parsed.root) });
   try {
     return runInNewContext('run()', { run }, { timeout: VALIDATION_MS_MAX }) as ValidationResult;
   } catch (error) {
@@ -68,8 +63,8 @@ function validateInTime(parsed: ParsedJsonSchema, value: unknown): ValidationRes
 }
 
 /** Confluent's default is draft 7. */
-function draftOf(root: Schema | boolean): SchemaDraft {
-  const uri = typeof root === 'object' ? String(root.$schema) : '';
+function draftOf(root: JsonSchema): SchemaDraft {
+  const uri = typeof root === 'object' ? String(root['$schema']) : '';
   return uri.includes('draft-04')
     ? '4'
     : ((['2019-09', '2020-12'] as const).find((one) => uri.includes(one)) ?? '7');

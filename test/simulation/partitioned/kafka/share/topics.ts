@@ -66,7 +66,7 @@ export async function readDeadLetters(connection: Connection): Promise<DeadLette
   const response = await connection.call('Fetch', { version: 12, body, patienceMs: PATIENT_MS });
   const result = response?.responses[0]?.partitions[0];
   if (result?.errorCode !== ErrorCode.NONE) return undefined;
-  const records = splitBatches(result.records as Uint8Array).flatMap((batch) => [...readRecords(batch)]);
+  const records = splitBatches(result.records).flatMap((batch) => [...readRecords(batch)]);
   if (records.length < result.highWatermark) return undefined;
   return records.map(({ headers }) => {
     const header = (name: string): string =>

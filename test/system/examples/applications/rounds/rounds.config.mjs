@@ -1,5 +1,5 @@
 import { mergeConfig } from 'vitest/config';
-import config from './vitest.config.js';
+import config from './vitest.config.mjs';
 
 // Polymq is linked instead of installed, so Vitest would compile its dist/ as a part of the project.
 export default mergeConfig(config, {

@@ -1,4 +1,4 @@
-import { shuffle } from '@vitest/utils/helpers';
+import { hash } from 'node:crypto';
 import { TestRunner } from 'vitest';
 
 const ROUNDS = Number(process.env.ROUNDS);
@@ -8,9 +8,10 @@ const SEED = Number(process.env.SEED);
 export default class Rounds extends TestRunner {
   async onBeforeRunSuite(suite) {
     await super.onBeforeRunSuite(suite);
-    const rounds = Array.from({ length: ROUNDS }, (_, round) =>
-      shuffle([...suite.tasks], SEED + round * suite.tasks.length),
-    );
+    const rounds = Array.from({ length: ROUNDS }, (_, round) => {
+      const rank = ({ name }) => hash('sha1', `${SEED} ${round} ${name}`);
+      return suite.tasks.toSorted((a, b) => rank(a).localeCompare(rank(b)));
+    });
     suite.tasks = rounds.flat();
   }
 

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   defaultProblem,
@@ -30,7 +30,8 @@ async function casesOf<T>(
   judge: (value: T) => Promise<Case>,
 ): Promise<Case[]> {
   const cases: Case[] = [];
-  for (const value of fc.sample(generator, { numRuns: count, seed: SEED })) cases.push(await judge(value));
+  for (const value of await fc.sample(generator, { numRuns: count, seed: SEED }))
+    cases.push(await judge(value));
   return cases;
 }
 
