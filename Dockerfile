@@ -55,7 +55,7 @@ FROM server AS dev
 USER 0:0
 # Debian 12's own awscli and boto3 ignore AWS_ENDPOINT_URL, so an init script would call the real AWS with them.
 RUN apt-get update && apt-get install -y --no-install-recommends curl jq netcat-openbsd python3-pip && apt-get clean \
-  && pip install --break-system-packages --no-cache-dir awscli==1.46.3 boto3==1.45.8 botocore==1.45.8
+  && pip install --break-system-packages --no-cache-dir awscli==1.46.3 boto3==1.45.15 botocore==1.45.15
 # The `aws` script replaces the one that pip has installed.
 COPY --from=build /build/deploy/dev/bin /build/deploy/dev/image /usr/local/bin/
 COPY --from=build /build/deploy/dev/image/rabbitmq-diagnostics /usr/local/bin/rabbitmqctl

@@ -34,9 +34,9 @@ import {
 } from '../test/support/harness/sdks.js';
 
 const STEP_MS_MAX = 900_000;
-const COPY_DEPENDENCIES = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
+const COPY_DEPENDENCIES = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies';
 /** The manual installs the Java kit with it. */
-const INSTALL_PLUGIN = 'org.apache.maven.plugins:maven-install-plugin:3.1.3:help';
+const INSTALL_PLUGIN = 'org.apache.maven.plugins:maven-install-plugin:3.2.0:help';
 const extended = process.argv.includes('--extended');
 
 function run(command: string | undefined, args: readonly string[], cwd?: string): boolean {

@@ -7,7 +7,7 @@ import { delimiter, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { root } from './compile.js';
 import { formatCounts, parseCounts, report, sum, type Counts } from './counts.js';
-import { PORTABLE_NODE } from './node-builds.js';
+import { PORTABLE_NODE } from './portable-node.js';
 import { isLocalPortable } from './release/node-runtimes.js';
 import { buildForTests, runVitest } from './vitest.js';
 
@@ -93,7 +93,6 @@ const PARTS: Readonly<Record<string, (args: readonly string[]) => Promise<Counts
   programs: (args) => runScript('test.ts', ['extended', ...args]),
   seeds: (args) => runScaled(false, args),
   cluster: (args) => runScript('test-cluster.ts', ['--short', ...args]),
-  'kit-node': (args) => runScript('test-kit-node.ts', args),
   arm64: (args) => runScript('test-arm64.ts', args),
   azure: (args) => runScript('../test/system/other-languages/service-bus/vendor/run.ts', ['go', ...args]),
   simulations: (args) => runScaled(true, args),
@@ -137,7 +136,7 @@ await inTurn('upgrade', 'programs', 'seeds');
 // These parts often wait, or use only one core.
 await Promise.all([
   inTurn('cluster', 'examples'),
-  inTurn('kit-node', 'arm64', 'azure').then(() => Promise.all([inTurn('simulations'), inTurn('manual')])),
+  inTurn('arm64', 'azure').then(() => Promise.all([inTurn('simulations'), inTurn('manual')])),
 ]);
 await inTurn('new-seeds');
 console.log([`== ${secondsSince(0)} s in all`, ...summary].join('\n'));

@@ -29,7 +29,7 @@ import {
   RELEASE_BEFORE_SHARE_GROUPS,
 } from './build-release.js';
 import { installDebianPackages } from './debian-packages.js';
-import { KIT_NODE, PORTABLE_NODE } from './node-builds.js';
+import { PORTABLE_NODE } from './portable-node.js';
 import { isLocalPortable } from './release/node-runtimes.js';
 
 const root = join(import.meta.dirname, '..');
@@ -164,7 +164,6 @@ if (extended) {
   installDotnet();
   installForeignNode('win-x64', WINDOWS_NODE_VERSION, WINDOWS_NODE);
   installForeignNode('linux-arm64', ARM64_NODE.version, ARM64_NODE.path);
-  installForeignNode('linux-x64', KIT_NODE.version, KIT_NODE.path);
   if (!isLocalPortable()) installForeignNode('linux-x64', PORTABLE_NODE.version, PORTABLE_NODE.path);
 }
 const isCached = fillNpmCache();

@@ -24,6 +24,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with: { node-version: 26, cache: npm }
+      # The Java kit also needs Maven 3.10 on the runner.
       - uses: actions/setup-java@v6
         with: { distribution: temurin, java-version: 25 }
       - uses: actions/setup-dotnet@v6
