@@ -21,7 +21,8 @@ async function newCluster() {
 
 describe.skipIf(natsMissing !== undefined)('every connector in a cluster', () => {
   it('Durable: keeps what it confirmed through either node when the controller is killed', async () => {
-    const environment = await newCluster();
+    // The controller runs from the sources. Compiling a connector blocks it, on a busy machine for longer than the default lease.
+    const environment = { ...(await newCluster()), NATS_LEASE_MS: '10000' };
     const controller = await spawnWithExample({ folder: folderWith({}), environment });
     onTestFinished(async () => {
       await controller.kill();
