@@ -12,7 +12,7 @@ export const boto = pythonWithSdk(PYTHON_SDKS.aws);
 export const queryBoto = pythonWith(
   "boto3, botocore.session as s; assert s.Session().get_service_model('sqs').protocol == 'query'",
 );
-export const moto = boto === undefined ? undefined : pythonWith('moto');
+export const moto = boto === undefined ? undefined : pythonWithSdk(PYTHON_SDKS.otherServices);
 export const cli = program('aws');
 
 const environment = {
