@@ -1,3 +1,4 @@
+import type { BidiCall } from '../../../transport/grpc/service-calls.js';
 import { CONFIRMED_EVENTS, sharingBytes, streaming, type Operation, unary } from '../grpc/operation.js';
 import * as wire from '../wire/messages.js';
 import { ackAllQueueMessages } from './ack-all-queue-messages.js';
@@ -7,7 +8,7 @@ import { queuesInfo } from './queues-info.js';
 import { queuesUpstream } from './queues-upstream.js';
 import { receiveQueueMessages } from './receive-queue-messages.js';
 import { sendEvent } from './send-event.js';
-import { sendConfirmedEventsStream, sendEventsStream } from './send-events-stream.js';
+import { sendEventsStream } from './send-events-stream.js';
 import { sendQueueMessage } from './send-queue-message.js';
 import { sendQueueMessagesBatch } from './send-queue-messages-batch.js';
 import { sendRequest } from './send-request.js';
@@ -22,7 +23,13 @@ export const NATIVE_OPERATIONS: Readonly<Record<string, Operation>> = {
   Ping: unary(wire.Empty, wire.PingResult, ping),
   SendEvent: unary(wire.Event, wire.Result, sendEvent),
   SendEventsStream: streaming('bidi', wire.Event, wire.Result, sendEventsStream),
-  [CONFIRMED_EVENTS]: streaming('bidi', wire.Event, wire.Result, sendConfirmedEventsStream),
+  [CONFIRMED_EVENTS]: streaming(
+    'bidi',
+    wire.Event,
+    wire.Result,
+    (service, call: BidiCall<wire.Event, wire.Result>) =>
+      sendEventsStream(service, call, { confirmLive: true }),
+  ),
   SubscribeToEvents: streaming(
     'server-stream',
     wire.Subscribe,

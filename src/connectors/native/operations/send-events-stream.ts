@@ -34,11 +34,6 @@ export function sendEventsStream(
   new EventStream(service, call, options).start();
 }
 
-/** Like `sendEventsStream`, but it also confirms the events that are not stored. */
-export function sendConfirmedEventsStream(service: NativeService, call: Call): void {
-  sendEventsStream(service, call, { confirmLive: true });
-}
-
 class EventStream {
   readonly #service: NativeService;
   readonly #options: EventsStreamOptions;
