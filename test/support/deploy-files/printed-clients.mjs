@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { connect as connectTls } from 'node:tls';
+import { isIP } from 'node:net';
+import tls, { connect as connectTls } from 'node:tls';
 import { SNS } from '@aws-sdk/client-sns';
 import { SQS } from '@aws-sdk/client-sqs';
 import { ServiceBusAdministrationClient, ServiceBusClient } from '@azure/service-bus';
@@ -14,6 +15,13 @@ import { Kafka } from 'kafkajs';
 import kubemq from 'kubemq-js';
 import mqtt from 'mqtt';
 import rhea from 'rhea';
+
+// grpc-js and rhea send every host as the TLS server name, which Node.js refuses for an IP address. The certificate is still checked.
+const { connect } = tls;
+tls.connect = (...args) => {
+  for (const options of args) if (isIP(options?.servername ?? '') !== 0) delete options.servername;
+  return connect(...args);
+};
 
 const NAME = 'printed';
 const PATIENCE_MS = 60_000;

@@ -1,6 +1,6 @@
 import { readFile, stat } from 'node:fs/promises';
 import { isIP } from 'node:net';
-import type { ConnectionOptions } from 'node:tls';
+import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
 import { connect, credentials, type ChannelModel } from 'amqplib';
 import { parseAllowList } from '../../../transport/outgoing/allow-list.js';
 import { allowedLookup } from '../../../transport/outgoing/allowed-lookup.js';
@@ -70,8 +70,15 @@ async function tlsOptionsOf({ options }: RemoteBroker): Promise<ConnectionOption
     passphrase: options.password,
     rejectUnauthorized: options.verify !== 'verify_none',
     // Erlang's `disable` also skips the check of the name. Here the host's name is checked then.
-    ...(servername !== undefined && servername !== 'disable' && { servername }),
+    ...(servername !== undefined && servername !== 'disable' && expecting(servername)),
   };
+}
+
+/** SNI cannot carry an IP address, so that is only looked for in the certificate. */
+function expecting(name: string): ConnectionOptions {
+  return isIP(name) === 0
+    ? { servername: name }
+    : { checkServerIdentity: (_host, certificate) => checkServerIdentity(name, certificate) };
 }
 
 async function readPem(path: string | undefined): Promise<Buffer | undefined> {

@@ -199,6 +199,20 @@ describe('Shovels', () => {
       'dest-queue': 'tls',
     });
     await eventually(() => statusOf(here, 'tls')).toMatchObject({ forwarded: 1 });
+
+    // An IP address cannot be sent as the server's name, but the certificate must have it.
+    const expecting = (address: string) =>
+      put(here, 'tls', {
+        'src-queue': 'tls',
+        'dest-uri': `${uri.replace('localhost', address)}&cacertfile=${ca}`,
+        'dest-queue': 'tls',
+      });
+    await expecting('127.0.0.2');
+    await eventually(() => statusOf(here, 'tls')).toMatchObject({
+      reason: expect.stringContaining("127.0.0.2 is not in the cert's list"),
+    });
+    await expecting('127.0.0.1');
+    await eventually(() => statusOf(here, 'tls')).toMatchObject({ state: 'running' });
   });
 
   it('are resources of the admin API, with their problem and without their password', async () => {
