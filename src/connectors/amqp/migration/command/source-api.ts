@@ -11,7 +11,6 @@ import { parseUri, type RemoteBroker } from '../../shovels/uri.js';
 import type { EstateBinding } from '../estate.js';
 import { MIGRATION_LIMITS } from '../limits.js';
 import { keyOf, type QueueName } from '../steps.js';
-import { SHOVEL_COMPONENT } from '../../model/shovels.js';
 import { EXPORTED_SECTIONS, FIELDS, readQueue, type Read, type SourceQueue } from './source-fields.js';
 
 export type SourcePolicy = Read<'policy'>;
@@ -123,7 +122,7 @@ export class SourceApi {
 
   async shovels(): Promise<readonly (QueueName & { readonly value: Table })[]> {
     const all = await this.#get('parameters', v.array(FIELDS.parameter));
-    return all.filter(({ component }) => component === SHOVEL_COMPONENT);
+    return all.filter((one) => 'value' in one);
   }
 
   nodes(): Promise<readonly SourceNode[]> {

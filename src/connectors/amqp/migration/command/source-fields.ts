@@ -1,6 +1,7 @@
 // The fields that the command reads from RabbitMQ's management API. Each is either required, or undefined when RabbitMQ does not
 // say. None has a default, because RabbitMQ leaves fields out while its statistics are off or late, and while a queue is down.
 import * as v from 'valibot';
+import { SHOVEL_COMPONENT } from '../../model/shovels.js';
 
 function orUnknown<S extends v.GenericSchema>(schema: S) {
   return v.fallback(v.optional(schema), undefined);
@@ -26,7 +27,11 @@ export const FIELDS = {
   protocols: v.object({ protocols: v.array(text) }),
   named: v.object({ name: text }),
   globalParameter: v.object({ name: text, value: v.unknown() }),
-  parameter: v.object({ ...NAMED, component: text, value: table }),
+  /** Other components have values of any type, such as `true` while an exchange is being deleted. */
+  parameter: v.union([
+    v.object({ ...NAMED, component: v.literal(SHOVEL_COMPONENT), value: table }),
+    v.object({ component: v.pipe(text, v.notValue(SHOVEL_COMPONENT)) }),
+  ]),
   queue: v.object({
     ...NAMED,
     type: orUnknown(text),
