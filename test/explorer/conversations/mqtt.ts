@@ -46,7 +46,7 @@ async function retainOptions(t: Talk): Promise<void> {
   for (const rh of [0, 1, 2]) {
     const reader = await client.open();
     for (const isNew of [true, false]) {
-      await reader.mqtt.subscribeAsync({ [t.name]: { qos: 1, rh, rap: isNew }, resubscribe: true } as never);
+      await reader.mqtt.subscribeAsync({ [t.name]: { qos: 1, rh, rap: isNew } });
       if (rh === 0 || (rh === 1 && isNew)) {
         const [kept] = await t.gets(`Retain Handling ${rh}`, reader.inbox, 'kept');
         check('The retain flag', kept!.packet.retain, true);
