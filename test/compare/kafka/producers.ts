@@ -78,7 +78,12 @@ export class Producers {
     const producer = await this.#ready(step.producer);
     const { name, producerId, producerEpoch, sequences } = producer;
     if (isTransactional(name) && flaw !== 'not-added') await this.#addPartitions(producer, to);
-    const next = new Map(to.map((at) => [at, (sequences.get(at) ?? 0) + (flaw === 'gap' ? 1 : 0)]));
+    // With the old epoch, a sequence that began again would make new records a duplicate of a stored batch.
+    const nextAt = (at: string): number | undefined =>
+      flaw === 'old-epoch' && producerEpoch > 0
+        ? producer.sent.findLast((batch) => batch.at === at)?.next
+        : sequences.get(at);
+    const next = new Map(to.map((at) => [at, (nextAt(at) ?? 0) + (flaw === 'gap' ? 1 : 0)]));
     const requests = step.batches.map((times, i) =>
       to.map((at): Batch => {
         const baseSequence = next.get(at)!;
