@@ -34,6 +34,8 @@ export type Situation =
   | 'rejection of mixed priorities'
   /** A commit has had settlements of several kinds, or settlements and publishes. */
   | 'mixed commit'
+  /** Noted for the channel, not for a queue. */
+  | 'refused commit'
   /** A delivery from a queue that was deleted since has been settled. Each has a note of its own. */
   | `stale settlement ${string}`
   | 'shared prefetch'
@@ -219,7 +221,9 @@ export class ClientChannel {
     else if (name === 'basic.cancel') this.#recorder.record(`consumer ${args.consumerTag}`, 'cancelled');
     else if (name === 'channel.close') {
       noteRelease(this.#recorder, this.unsettled, 'mixed close');
-      this.record(`closed with ${args.replyCode} [${args.failedClassId}.${args.failedMethodId}]`);
+      const reason = `${args.replyCode} [${args.failedClassId}.${args.failedMethodId}]`;
+      if (reason === '406 [90.20]') this.#recorder.note(this.#name, 'refused commit');
+      this.record(`closed with ${reason}`);
     } else this.record(`unexpected ${name}`);
   }
 

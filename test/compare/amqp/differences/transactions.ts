@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Difference } from '../../suite.js';
 import { differingObservers } from '../../views.js';
 import { stepsOf, type Step } from '../steps.js';
-import { hasMet, hasSameMessages, isConfinedTo, readyOf } from './situation.js';
+import { hasMet, hasSameMessages, isConfinedTo, isLimited, readyOf } from './situation.js';
 
 /** The index of the first publish that the last step, a commit, belongs to. -1 if there is none. */
 function firstUncommitted(steps: readonly Step[], channel: number): number {
@@ -81,5 +81,17 @@ export const TRANSACTION_DIFFERENCES: readonly Difference<Step>[] = [
         )
       );
     },
+  },
+  {
+    name: 'a failed commit displaces nothing from a full queue',
+    reason:
+      'RabbitMQ keeps the message, and drops the oldest for it. The count stays the same, so this shows only in a later delivery.',
+    documented: 'A failed commit stores nothing',
+    explains: (seen) =>
+      stepsOf(seen.steps, 'commit').some(({ channel }) =>
+        [seen.reference, seen.polymq].every((view) =>
+          view['situations']?.includes(`channel ${channel}: refused commit`),
+        ),
+      ) && isConfinedTo(seen, (queue) => isLimited(seen, queue)),
   },
 ];
