@@ -7,8 +7,6 @@ import { compile, isBuilt, root } from './compile.js';
 import type { Counts } from './counts.js';
 
 interface VitestOptions {
-  /** The Node.js binary. Defaults to the one that runs this script. */
-  readonly node?: string;
   readonly env?: Readonly<Record<string, string>>;
 }
 
@@ -28,11 +26,11 @@ function countsOf(file: string): Counts {
 
 /** Runs vitest with these arguments. A run that fails without a failed test counts as one failure. */
 export async function runVitest(args: readonly string[], options: VitestOptions = {}): Promise<Counts> {
-  const { node = process.execPath, env } = options;
+  const { env } = options;
   const folder = temporaryFolder();
   const countsFile = join(folder.path, 'counts.json');
   const child = spawn(
-    node,
+    process.execPath,
     [
       join(root, 'node_modules/vitest/vitest.mjs'),
       'run',
