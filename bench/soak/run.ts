@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import type { Json } from '../../src/ops/api/responses/json.js';
+import type { Program } from '../../test/support/deployments/program.js';
 import { SingleProcess } from '../../test/support/deployments/single-process.js';
 import { listenersOf, requireLoopback } from '../harness/loopback.js';
 import { PRODUCT_FLAGS, productMain, RESULTS, workFolder } from '../harness/paths.js';
@@ -32,6 +33,7 @@ const SAMPLE_SECONDS = 3;
 const SCRAPE_SECONDS = 15;
 const DRAIN_SECONDS_MAX = 90;
 const REST_SECONDS = 60;
+const WARNINGS_MAX = 50;
 /** By default, an Events Store channel keeps every event, and a Pub/Sub topic keeps acknowledged messages for 7 days. */
 const SETTINGS = { STORE_SYNC: 'always', STORE_MAX_RETENTION: '2', CONNECTORS_PUB_SUB_KEEP_ACKED: 'false' };
 
@@ -88,6 +90,14 @@ async function noteProblems(load: Load): Promise<void> {
   const { nodes, brokerProblems = [] } = JSON.parse(answer) as Json<'Topology'>;
   for (const { name, problems } of [...nodes, { name: 'the broker', problems: brokerProblems }])
     for (const { code, message } of problems) load.problems.set(`${code} of ${name}`, message);
+}
+
+/** Prints the broker's first warnings and errors, which explain a failed call better than its client can. */
+function printWarnings(broker: Program): void {
+  let count = 0;
+  broker.on('line', (line) => {
+    if (!/"level":"(debug|info)"/.test(line) && ++count <= WARNINGS_MAX) console.error(`broker: ${line}`);
+  });
 }
 
 /** Returns whether no check failed. */
@@ -148,6 +158,7 @@ async function runSoak(): Promise<boolean> {
     environment: { ...SETTINGS, ...secured?.settings, STORE_PATH: store },
   });
   const { node } = deployment;
+  printWarnings(node);
   for (const signal of ['SIGINT', 'SIGTERM'])
     process.on(signal, () => abort(new Error(`Stopped by ${signal}`)));
   process.on('uncaughtException', abort);
