@@ -44,10 +44,10 @@ export async function startSpanExport(parts: SpanExportParts): Promise<() => Pro
     resource: defaultResource()
       .merge(resourceFromAttributes({ 'service.name': 'polymq', 'service.version': version }))
       .merge(detectResources({ detectors: [resourceAttributesEnvDetector, serviceNameEnvDetector] })),
-    sampler: samplerFromVariables(),
-    spanLimits: spanLimitsFromVariables(),
+    sampler: samplerFromVariables(log),
+    spanLimits: spanLimitsFromVariables(log),
     spanProcessors: [
-      new BatchSpanProcessor({ exporter: loggingFailures(exporter, log), ...batchOptionsFromVariables() }),
+      new BatchSpanProcessor({ exporter: loggingFailures(exporter, log), ...batchOptionsFromVariables(log) }),
     ],
   });
   const detach = events.attach(spanObserver(provider.getTracer('polymq', version), prefixes));

@@ -9,26 +9,38 @@ import {
   type Sampler,
   type SpanLimits,
 } from '@opentelemetry/sdk-trace';
+import type { Log } from '../../base/log.js';
 
+const SAMPLER = 'OTEL_TRACES_SAMPLER';
+const RATIO = 'OTEL_TRACES_SAMPLER_ARG';
 const PARENT_BASED = 'parentbased_';
 
-/** A missing or unknown sampler follows the producer's decision, and samples every message that has none. */
-export function samplerFromVariables(): Sampler {
-  const name = getStringFromEnv('OTEL_TRACES_SAMPLER') ?? '';
-  const root = name.startsWith(PARENT_BASED) ? samplerNamed(name.slice(PARENT_BASED.length)) : undefined;
-  return samplerNamed(name) ?? new ParentBasedSampler({ root: root ?? new AlwaysOnSampler() });
+/** The default sampler follows the producer's decision, and samples every message that has none. */
+export function samplerFromVariables(log: Log): Sampler {
+  const name = getStringFromEnv(SAMPLER) ?? `${PARENT_BASED}always_on`;
+  const isParentBased = name.startsWith(PARENT_BASED);
+  const root = samplerNamed(isParentBased ? name.slice(PARENT_BASED.length) : name, log);
+  if (root !== undefined) return isParentBased ? new ParentBasedSampler({ root }) : root;
+  warnOfIgnored(
+    SAMPLER,
+    `always_on, always_off or traceidratio, with or without ${PARENT_BASED} in front`,
+    log,
+  );
+  return new ParentBasedSampler({ root: new AlwaysOnSampler() });
 }
 
-function samplerNamed(name: string): Sampler | undefined {
+function samplerNamed(name: string, log: Log): Sampler | undefined {
   if (name === 'always_on') return new AlwaysOnSampler();
   if (name === 'always_off') return new AlwaysOffSampler();
   if (name !== 'traceidratio') return undefined;
-  const ratio = getNumberFromEnv('OTEL_TRACES_SAMPLER_ARG') ?? 1;
-  return new TraceIdRatioBasedSampler(ratio < 0 || ratio > 1 ? 1 : ratio);
+  const ratio = Number(getStringFromEnv(RATIO) ?? 1);
+  if (ratio >= 0 && ratio <= 1) return new TraceIdRatioBasedSampler(ratio);
+  warnOfIgnored(RATIO, 'a number from 0 to 1', log);
+  return new TraceIdRatioBasedSampler(1);
 }
 
-export function batchOptionsFromVariables(): Omit<BatchSpanProcessorOptions, 'exporter'> {
-  return numbersOf({
+export function batchOptionsFromVariables(log: Log): Omit<BatchSpanProcessorOptions, 'exporter'> {
+  return numbersOf(log, {
     maxExportBatchSize: ['OTEL_BSP_MAX_EXPORT_BATCH_SIZE'],
     maxQueueSize: ['OTEL_BSP_MAX_QUEUE_SIZE'],
     scheduledDelayMillis: ['OTEL_BSP_SCHEDULE_DELAY'],
@@ -36,8 +48,8 @@ export function batchOptionsFromVariables(): Omit<BatchSpanProcessorOptions, 'ex
   });
 }
 
-export function spanLimitsFromVariables(): SpanLimits {
-  return numbersOf({
+export function spanLimitsFromVariables(log: Log): SpanLimits {
+  return numbersOf(log, {
     attributeCountLimit: ['OTEL_SPAN_ATTRIBUTE_COUNT_LIMIT', 'OTEL_ATTRIBUTE_COUNT_LIMIT'],
     attributeValueLengthLimit: [
       'OTEL_SPAN_ATTRIBUTE_VALUE_LENGTH_LIMIT',
@@ -52,12 +64,23 @@ export function spanLimitsFromVariables(): SpanLimits {
 
 /** Gives each option the first of its variables that holds a number. An option without one is left out. */
 function numbersOf<Option extends string>(
+  log: Log,
   variables: Record<Option, readonly string[]>,
 ): Partial<Record<Option, number>> {
   const options: Partial<Record<Option, number>> = {};
   for (const [option, names] of Object.entries<readonly string[]>(variables)) {
-    const value = names.map(getNumberFromEnv).find((one) => one !== undefined);
+    const value = names.map((name) => readNumber(name, log)).find((one) => one !== undefined);
     if (value !== undefined) options[option as Option] = value;
   }
   return options;
+}
+
+function readNumber(name: string, log: Log): number | undefined {
+  const value = getNumberFromEnv(name);
+  if (value === undefined && getStringFromEnv(name) !== undefined) warnOfIgnored(name, 'a number', log);
+  return value;
+}
+
+function warnOfIgnored(name: string, expected: string, log: Log): void {
+  log.warn(`The export of spans ignores ${name}=${getStringFromEnv(name)}. Set it to ${expected}`);
 }

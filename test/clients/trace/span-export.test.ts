@@ -135,6 +135,23 @@ describe('the export of spans', () => {
     expect(spans.flatMap(({ name }) => /^send (.*)/.exec(name)?.[1] ?? [])).toEqual(expected);
   });
 
+  it.each([
+    [{ OTEL_TRACES_SAMPLER: 'parentbased_ratio' }, ['OTEL_TRACES_SAMPLER']],
+    [{ OTEL_TRACES_SAMPLER: 'traceidratio', OTEL_TRACES_SAMPLER_ARG: '25' }, ['OTEL_TRACES_SAMPLER_ARG']],
+    [{ OTEL_TRACES_SAMPLER: 'traceidratio', OTEL_TRACES_SAMPLER_ARG: '1%' }, ['OTEL_TRACES_SAMPLER_ARG']],
+    [{ OTEL_BSP_SCHEDULE_DELAY: '5s' }, ['OTEL_BSP_SCHEDULE_DELAY']],
+    [{ OTEL_SPAN_LINK_COUNT_LIMIT: 'none' }, ['OTEL_SPAN_LINK_COUNT_LIMIT']],
+    [{ OTEL_TRACES_SAMPLER: 'parentbased_traceidratio', OTEL_TRACES_SAMPLER_ARG: '1' }, []],
+    [{ OTEL_TRACES_SAMPLER: '', OTEL_BSP_SCHEDULE_DELAY: ' ' }, []],
+  ])('exports with %o, and warns that it ignores %o', async (variables, ignored) => {
+    for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value);
+    collector = await Hook.start();
+    expect(await run({}, sendOne)).toEqual(
+      ignored.map((name) => expect.stringContaining(`ignores ${name}=`)),
+    );
+    expect(collector.posts).toHaveLength(1);
+  });
+
   it("follows OpenTelemetry's variables for batches and limits", async () => {
     vi.stubEnv('OTEL_BSP_MAX_EXPORT_BATCH_SIZE', '1').stubEnv('OTEL_ATTRIBUTE_VALUE_LENGTH_LIMIT', '3');
     const spans = await spansOf(sendOne);
