@@ -2,7 +2,7 @@
 // `npm run test:extended`. The tests themselves change nothing on the machine and download nothing.
 import { spawn, spawnSync, type SpawnSyncOptions } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import {
@@ -109,15 +109,18 @@ function buildH2spec(): void {
   console.log('Cannot build h2spec, which needs Go. The HTTP/2 conformance test will be skipped.');
 }
 
-/** Unpacks npm's package with Node.js of another platform or version, so that its binary is at `path`. */
+/** Unpacks npm's package with Node.js of another platform or version, so that its binary is at `path`. It replaces any other version. */
 function installForeignNode(platform: string, version: string, path: string): void {
-  if (existsSync(path) || process.platform !== 'linux' || process.arch !== 'x64') return;
-  console.log(`Installing Node.js for ${platform} into .cache/tools`);
+  if (process.platform !== 'linux' || process.arch !== 'x64') return;
   const cwd = join(path, '../../..');
+  const archive = `node-${platform}-${version}.tgz`;
+  if (existsSync(path) && existsSync(join(cwd, archive))) return;
+  console.log(`Installing Node.js ${version} for ${platform} into .cache/tools`);
+  rmSync(cwd, { recursive: true, force: true });
   mkdirSync(cwd, { recursive: true });
   // `npm install` would refuse a package for another platform.
   if (run('npm', ['pack', '--silent', `node-${platform}@${version}`], { cwd }))
-    run('tar', ['xzf', `node-${platform}-${version}.tgz`], { cwd });
+    run('tar', ['xzf', archive], { cwd });
 }
 
 /** The installation tests run npm offline, so its cache must hold what a user's `npm install` resolves today. */

@@ -29,6 +29,7 @@ const STORE = 'C:\\polymq data';
 const wine = program('wine', '');
 const folder = temporaryFolder();
 const clone = join(folder.path, 'my clone');
+const nodeExe = join(folder.path, 'bin', 'node.exe');
 afterAll(() => folder.remove());
 
 /** Wine shows the Linux file system as drive Z. */
@@ -38,11 +39,24 @@ const env = {
   ...userEnvironment,
   ...loopbackEnvironment(STORE),
   WINEPREFIX: join(folder.path, 'wine'),
-  WINEPATH: onWindows(dirname(WINDOWS_NODE)),
+  WINEPATH: onWindows(dirname(nodeExe)),
   WINEDEBUG: '-all',
   // Without this, Wine offers to download Mono and Gecko.
   WINEDLLOVERRIDES: 'mscoree,mshtml=',
 };
+
+/**
+ * V8 reserves address space with placeholders if Windows has `VirtualAlloc2`. Wine 8 has that function but refuses placeholders,
+ * so Node.js 26 crashes before it runs any script. This copy looks up another name, and so uses V8's fallback for older Windows.
+ */
+function copyNodeForWine(): void {
+  const bytes = readFileSync(WINDOWS_NODE);
+  const at = bytes.indexOf('VirtualAlloc2\0');
+  expect(at).toBeGreaterThan(0);
+  bytes.write('VirtualAllocX', at);
+  mkdirSync(dirname(nodeExe));
+  writeFileSync(nodeExe, bytes);
+}
 
 let runs = 0;
 
@@ -50,7 +64,7 @@ let runs = 0;
 function node(...args: string[]): { output(): string; code: Promise<number | null> } {
   const file = join(folder.path, `output-${++runs}`);
   const fd = openSync(file, 'a');
-  const child = spawn(wine!, [WINDOWS_NODE, ...args], { cwd: clone, env, stdio: ['ignore', fd, fd] });
+  const child = spawn(wine!, [nodeExe, ...args], { cwd: clone, env, stdio: ['ignore', fd, fd] });
   closeSync(fd);
   return {
     output: () => readFileSync(file, 'utf8'),
@@ -94,10 +108,18 @@ describe.skipIf(wine === undefined || !existsSync(WINDOWS_NODE))("Node's Windows
     for (const name of ['package.json', 'exec.cmd', 'scripts', 'dist'])
       cpSync(join(root, name), join(clone, name), { recursive: true });
     symlinkSync(join(root, 'node_modules'), join(clone, 'node_modules'));
+    copyNodeForWine();
     // Node.js refuses to start on the Windows 7 that Wine reports by default.
     expect(spawnSync(wine!, ['winecfg', '-v', 'win10'], { env, stdio: 'ignore' }).status).toBe(0);
   }, START_MS_MAX);
   afterAll(crash);
+
+  it('is a version that the package supports', { timeout: START_MS_MAX }, async () => {
+    const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+    const run = node('--print', 'process.versions.node');
+    expect(await run.code).toBe(0);
+    expect(Number.parseInt(run.output())).toBeGreaterThanOrEqual(Number(engines.node.replace('>=', '')));
+  });
 
   it('runs a batch file beside a broker', { timeout: START_MS_MAX }, async () => {
     const script =
