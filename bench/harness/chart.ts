@@ -9,8 +9,9 @@ export interface Bar {
   readonly isLevel: boolean;
 }
 
-const WIDTH = 940;
-const [PLOT_LEFT, PLOT_RIGHT] = [510, WIDTH - 50];
+const [LABEL_LEFT, PEER_GAP, PLOT_WIDTH, RIGHT_MARGIN] = [16, 44, 380, 50];
+/** The reader's system chooses the font. This is a little above the average of a wide one, DejaVu Sans. */
+const CHARACTER_WIDTH = 7.4;
 const [TOP, ROW_HEIGHT, BAR_HEIGHT] = [84, 22, 14];
 /** Blue and orange stay distinct for colour-blind readers. The chart has its own background, so any page colour suits it. */
 const STYLE = `text { font: 13px system-ui, sans-serif; fill: #1f2328 }
@@ -36,8 +37,10 @@ export function drawChart(bars: readonly Bar[]): string {
   // The side of the losses is drawn even when it is empty.
   const low = Math.floor(Math.min(-1, ...powers));
   const high = Math.ceil(Math.max(1, ...powers));
-  const x = (power: number): number =>
-    Math.round(PLOT_LEFT + ((power - low) / (high - low)) * (PLOT_RIGHT - PLOT_LEFT));
+  const longestRow = Math.max(0, ...bars.map(({ label, peer }) => `${label} ${peer}`.length));
+  const plotLeft = LABEL_LEFT + Math.ceil(longestRow * CHARACTER_WIDTH) + PEER_GAP;
+  const width = plotLeft + PLOT_WIDTH + RIGHT_MARGIN;
+  const x = (power: number): number => Math.round(plotLeft + ((power - low) / (high - low)) * PLOT_WIDTH);
   const bottom = TOP + bars.length * ROW_HEIGHT;
   const height = bottom + 14;
 
@@ -53,8 +56,8 @@ export function drawChart(bars: readonly Bar[]): string {
     const value = `${formatFactor(factor)}×`;
     const size = `width="${Math.max(1, Math.abs(end - x(0)))}" height="${BAR_HEIGHT}"`;
     const titles = [
-      ...(label === bars[at - 1]?.label ? [] : [text([16, y + 11], label, 'start')]),
-      text([PLOT_LEFT - 44, y + 11], peer, 'end', 'muted'),
+      ...(label === bars[at - 1]?.label ? [] : [text([LABEL_LEFT, y + 11], label, 'start')]),
+      text([plotLeft - PEER_GAP, y + 11], peer, 'end', 'muted'),
     ];
     if (isLevel) return [...titles, text([x(0) + 5, y + 11], 'level', 'start', 'muted')];
     return [
@@ -64,12 +67,12 @@ export function drawChart(bars: readonly Bar[]): string {
     ];
   });
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" viewBox="0 0 ${WIDTH} ${height}" role="img">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img">`,
     `<title>${describeChart(bars)}</title>`,
     `<style>${STYLE}</style>`,
-    `<rect class="paper" width="${WIDTH}" height="${height}" rx="6"/>`,
-    text([16, 26], 'Polymq against each peer', 'start', 'title'),
-    text([16, 48], 'Times better: higher rate, or less time or memory', 'start', 'muted'),
+    `<rect class="paper" width="${width}" height="${height}" rx="6"/>`,
+    text([LABEL_LEFT, 26], 'Polymq against each peer', 'start', 'title'),
+    text([LABEL_LEFT, 48], 'Times better: higher rate, or less time or memory', 'start', 'muted'),
     text([x(0) - 8, 48], '← Peer ahead', 'end', 'behind'),
     text([x(0) + 8, 48], 'Polymq ahead →', 'start', 'ahead'),
     ...grid,

@@ -173,6 +173,14 @@ describe('the published results', () => {
     expect(loss).toEqual({ x: win!.x - win!.width, width: win!.width });
   });
 
+  it('leaves room for a long label beside the name of its peer', () => {
+    const label = 'Three hosts, amqplib, six queues with 100 unconfirmed messages each';
+    const svg = drawChart([{ label, peer: 'RabbitMQ', advantage: 2, isLevel: false }]);
+    const xOf = (text: string) => Number(new RegExp(`<text x="(\\d+)"[^>]*>${text}<`).exec(svg)![1]);
+    // Chromium draws the two texts 467 and 63 pixels wide in DejaVu Sans.
+    expect(xOf('RabbitMQ') - xOf(label)).toBeGreaterThan(467 + 63);
+  });
+
   it('show a command without the folders of the machine', () => {
     const options = { ...parseOptions(['--quick', '--runs', '5']), build: '/a', baseline: '/b' };
     expect(commandOf(options)).toBe('npm run bench -- --quick --runs 5 --baseline ../baseline');
