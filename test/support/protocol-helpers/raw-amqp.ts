@@ -100,6 +100,8 @@ const DEFAULTS = {
 /** How long an answer may take, and how long silence is waited for. */
 const ANSWER_MS = 5_000;
 const SILENCE_MS = 150;
+/** A wait is counted in steps. A pause of this process, which often runs the broker too, then uses up only one of them. */
+const WAIT_STEPS = 10;
 
 interface Wait {
   readonly resolve: (text: string) => void;
@@ -284,13 +286,18 @@ export class RawAmqp {
     }
     if (this.#ended) return Promise.resolve('EOF');
     return new Promise((resolve) => {
-      const timer = setTimeout(() => {
-        this.#waits.splice(this.#waits.indexOf(wait), 1);
-        resolve('(silence)');
-      }, waitMs);
+      let steps = 0;
+      const timer = setInterval(
+        () => {
+          if (++steps < WAIT_STEPS) return;
+          this.#waits.splice(this.#waits.indexOf(wait), 1);
+          wait.resolve('(silence)');
+        },
+        Math.ceil(waitMs / WAIT_STEPS),
+      );
       const wait: Wait = {
         resolve: (text) => {
-          clearTimeout(timer);
+          clearInterval(timer);
           resolve(text);
         },
       };
