@@ -9,6 +9,7 @@ import { silentLog } from '../../base/log.js';
 import { DEFAULT_HTTP_LIMITS } from '../http1/limits.js';
 import { ApiListener, lazyApp, type ApiListenerOptions } from './listener.js';
 import { createFastify } from './fastify.js';
+import { isUpgrade } from './upgrades.js';
 
 const OPTIONS: ApiListenerOptions = {
   host: '127.0.0.1',
@@ -52,4 +53,21 @@ it('builds an application again at the next request if that has failed', async (
   onTestFinished(() => listener.stop());
   await expect(fetch(url)).rejects.toThrow();
   expect(await (await fetch(url)).text()).toBe('built');
+});
+
+it.each([
+  ['no body', '', 'true'],
+  ['an empty body', 'Content-Length: 0\r\n', 'true'],
+  ['a body that never comes', 'Content-Length: 1\r\n', 'false'],
+  ['a chunked body that never comes', 'Transfer-Encoding: chunked\r\n', 'false'],
+])('answers a WebSocket handshake with %s, and upgrades only without a body', async (_, header, upgraded) => {
+  const listener = new ApiListener({ ...OPTIONS, webSocketPath: '/watch' }, (request, response) => {
+    response.writeHead(401, { connection: 'close', 'x-upgraded': String(isUpgrade(request)) }).end();
+  });
+  const client = connect(await listener.start(), '127.0.0.1');
+  onTestFinished(() => listener.stop());
+  client.write(
+    `GET /watch HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n${header}\r\n`,
+  );
+  expect(await text(client)).toMatch(new RegExp(`^HTTP/1.1 401 .*x-upgraded: ${upgraded}`, 's'));
 });

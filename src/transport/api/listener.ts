@@ -1,10 +1,4 @@
-import {
-  createServer,
-  IncomingMessage,
-  type RequestListener,
-  type Server,
-  type ServerResponse,
-} from 'node:http';
+import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { FastifyInstance } from 'fastify';
 import type { MemoryAccount } from '../../base/memory/account.js';
@@ -21,7 +15,7 @@ import { TcpListener, type PeerConnection } from '../net/tcp-listener.js';
 import type { TlsSource } from '../net/tls-gate.js';
 import { inputOf } from '../net/connection-input.js';
 import { ChargedResponse } from './charged-response.js';
-import { requestsUpgradedAt, serveUpgrades } from './upgrades.js';
+import { isWebSocketHandshake, serveUpgrades } from './upgrades.js';
 
 const HTTP_LIMITS = {
   headersTimeout: DEFAULT_HTTP_LIMITS.headersTimeoutMs,
@@ -54,9 +48,12 @@ export class ApiConnections {
       if (!response.headersSent) serve(request, response);
     };
     const { webSocketPath } = options;
-    const requests = webSocketPath === undefined ? IncomingMessage : requestsUpgradedAt(webSocketPath);
     this.#http = createServer(
-      { ...HTTP_LIMITS, IncomingMessage: requests, ServerResponse: ChargedResponse },
+      {
+        ...HTTP_LIMITS,
+        ServerResponse: ChargedResponse,
+        shouldUpgradeCallback: (request) => isWebSocketHandshake(request, webSocketPath),
+      },
       guarded,
     );
     if (webSocketPath !== undefined) serveUpgrades(this.#http, guarded);

@@ -1,5 +1,5 @@
 /** WebSockets on one path of Node's HTTP server. */
-import { IncomingMessage, ServerResponse, type RequestListener, type Server } from 'node:http';
+import { ServerResponse, type IncomingMessage, type RequestListener, type Server } from 'node:http';
 import type { Socket } from 'node:net';
 
 /** Whether the request's socket is no longer read as HTTP. */
@@ -8,23 +8,12 @@ export function isUpgrade(request: IncomingMessage): boolean {
 }
 
 /**
- * A server that listens for upgrades gets every one, also the offer of HTTP/2 that Java's client makes with an ordinary request. With this
- * class of requests, all but the WebSockets on `path` stay ordinary requests.
+ * Whether a request that asks for an upgrade gets one. Any other stays an ordinary request, such as the offer of HTTP/2 that Java's client
+ * makes. A WebSocket handshake has no body, and while a body is outstanding, Node would pass a stream that is no socket.
  */
-export function requestsUpgradedAt(path: string): typeof IncomingMessage {
-  const asking = new WeakSet<IncomingMessage>();
-  return class extends IncomingMessage {
-    get upgrade(): boolean {
-      if (!asking.has(this)) return false;
-      if (this.method === 'CONNECT') return true;
-      return this.url?.split('?')[0] === path && this.headers.upgrade?.toLowerCase() === 'websocket';
-    }
-
-    set upgrade(isAsked: boolean) {
-      if (isAsked) asking.add(this);
-      else asking.delete(this);
-    }
-  };
+export function isWebSocketHandshake({ url, headers }: IncomingMessage, path: string | undefined): boolean {
+  const hasBody = headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) !== 0;
+  return !hasBody && url?.split('?')[0] === path && headers.upgrade?.toLowerCase() === 'websocket';
 }
 
 /** Gives `serve` each upgrade as a request. It may take over the socket, or answer, which closes the connection. */

@@ -4,6 +4,7 @@ import * as v from 'valibot';
 import { WebSocketServer, type WebSocket } from 'ws';
 import { oneOf } from '../../../input/schemas/shapes.js';
 import { BrokerError } from '../../../core/errors.js';
+import { isUpgrade } from '../../../transport/api/upgrades.js';
 import { measureOutput } from '../../../transport/net/socket-memory.js';
 import type { WatchOutput } from '../../watch/watch-stream.js';
 import { readBody } from '../messages/message-json.js';
@@ -40,9 +41,9 @@ export function attachRoute(app: Routes, clients: ApiClients, parts: WatchParts)
     const { channel, kind } = readBody(attachQuery, request.query);
     const { stream, warnings } = await startWatch(channel, clients.clientOf(request), parts);
     const { socket } = request.raw;
-    if (request.headers.upgrade?.toLowerCase() !== 'websocket' || socket.destroyed) {
+    if (!isUpgrade(request.raw) || socket.destroyed) {
       stream.leave();
-      throw new BrokerError('invalid-argument', 'This route needs a WebSocket.');
+      throw new BrokerError('invalid-argument', 'This route needs a WebSocket handshake, which has no body.');
     }
     reply.hijack();
     parts.streams.track(request, reply.raw, stream);
