@@ -121,6 +121,28 @@ export const STORES: readonly ReleasedStore[] = [
     isCluster: true,
     clusterFormat: 17,
   },
+  { name: 'e0fc84b6', samples: everyProtocol, hasBackup: true },
+  {
+    name: 'e0fc84b6/secured',
+    samples: () => [...formatsUpTo12(), new StoredAccessSample()],
+    hasBackup: true,
+    hasUsers: true,
+    isolatesUsers: true,
+    clusterFormat: 16,
+  },
+  {
+    name: 'e0fc84b6/groups',
+    samples: () => [...groups(), new ModulusHashSample()],
+    hasBackup: true,
+    rabbitmqVersion: '4.3',
+    clusterFormat: 18,
+  },
+  {
+    name: 'e0fc84b6/cluster',
+    samples: () => [...spreadOverPartitions(), ...groups()],
+    isCluster: true,
+    clusterFormat: 17,
+  },
 ];
 
 export const RELEASES = STORES.map(({ name }) => name).filter((name) => !name.includes('/'));
