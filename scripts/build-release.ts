@@ -3,7 +3,9 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs
 import { join } from 'node:path';
 
 /** The commit of the current release. Change it when a new release is made. */
-export const RELEASE = 'a2c565794b19f9272a3b398e74ddece0a4556dbd';
+export const RELEASE = 'e0fc84b6b7556e5ff2d9af9bfc98fec02e4768c3';
+/** 0.7.0, the oldest release beside which a node runs. */
+export const RELEASE_BEFORE_NODE_26 = 'a2c565794b19f9272a3b398e74ddece0a4556dbd';
 /** 0.6.0, the last release beside which a node does not run, and whose clusters have format 13. */
 export const RELEASE_BEFORE_SHARE_GROUPS = '5f5888db42fc3fc28680aaab81afb3bf8e0fd191';
 /** 0.4.0, whose clusters need a migration, and whose `polymq secure` kept no key of its authority. */

@@ -24,6 +24,7 @@ import { buildCurrentNats } from './build-nats.js';
 import {
   buildRelease,
   RELEASE,
+  RELEASE_BEFORE_NODE_26,
   RELEASE_BEFORE_FINALIZE,
   RELEASE_BEFORE_KAFKA,
   RELEASE_BEFORE_SHARE_GROUPS,
@@ -171,6 +172,7 @@ if (extended) {
 }
 const isCached = fillNpmCache();
 const release = buildRelease(RELEASE);
+buildRelease(RELEASE_BEFORE_NODE_26);
 buildRelease(RELEASE_BEFORE_FINALIZE);
 if (extended) buildRelease(RELEASE_BEFORE_KAFKA);
 if (extended) buildRelease(RELEASE_BEFORE_SHARE_GROUPS);

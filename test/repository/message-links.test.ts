@@ -6,17 +6,20 @@ import { brokenLinks } from '../../scripts/site/links.js';
 
 const root = join(import.meta.dirname, '../..');
 
-/** What the sources of the releases up to 0.7.0 name. Add those of a new release, and never remove one. */
+/** What the sources of the releases up to 0.8.0 name. Add those of a new release, and never remove one. */
 const RELEASED = [
   'docs/access-rules.md',
   'docs/access-rules.md#isolate-users',
   'docs/cluster.md',
+  'docs/cluster.md#add-nodes',
   'docs/cross-protocol.md',
   'docs/dev.md',
   'docs/import.md',
+  'docs/kubernetes.md',
   'docs/migrate/kubemq-variables.md',
   'docs/monitoring.md',
   'docs/quotas.md',
+  'docs/reference/own-nats.md',
   'docs/routes.md',
   'docs/schema-decoding.md',
   'docs/security.md',

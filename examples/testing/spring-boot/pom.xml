@@ -68,7 +68,7 @@
         <dependency>
           <groupId>polymq</groupId>
           <artifactId>polymq-junit</artifactId>
-          <version>0.8.0</version>
+          <version>0.9.0</version>
           <scope>test</scope>
         </dependency>
       </dependencies>

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   builtRelease,
-  RELEASE,
+  RELEASE_BEFORE_NODE_26,
   RELEASE_BEFORE_SHARE_GROUPS,
   RELEASE_BEFORE_FINALIZE,
   RELEASE_BEFORE_KAFKA,
@@ -20,7 +20,7 @@ import { expectToCarryOn, fillStore, stateOf } from '../../support/kafka/stored-
 const PATIENTLY = { timeout: 60_000, interval: 200 };
 const LEASE_MS = 5_000;
 const isReleaseMissing = [
-  RELEASE,
+  RELEASE_BEFORE_NODE_26,
   RELEASE_BEFORE_SHARE_GROUPS,
   RELEASE_BEFORE_FINALIZE,
   RELEASE_BEFORE_KAFKA,
@@ -88,7 +88,7 @@ describe.skipIf(natsMissing !== undefined || isReleaseMissing)('this version', {
       await Promise.all(nodes.map((node) => node.stop(0)));
 
       await expect(startRelease(commit)).rejects.toThrow(/(format|version) 14/);
-      const wire = await wireTo(await startRelease(RELEASE));
+      const wire = await wireTo(await startRelease(RELEASE_BEFORE_NODE_26));
       await vi.waitFor(async () => expect(await stateOf(wire)).toEqual(state), PATIENTLY);
       await expectToCarryOn(wire, writer);
     },
@@ -97,7 +97,7 @@ describe.skipIf(natsMissing !== undefined || isReleaseMissing)('this version', {
   it('refuses 0.7.0 until its upgrade is finalized', async () => {
     const { start, startRelease } = await setUp();
     await (await startRelease(RELEASE_BEFORE_FINALIZE)).kill('SIGTERM');
-    const previous = await startRelease(RELEASE);
+    const previous = await startRelease(RELEASE_BEFORE_NODE_26);
     await expect(start()).rejects.toThrow('its earlier upgrade was not finalized');
     await fetch(`http://127.0.0.1:${previous.port('api')}/api/v1/cluster/finalize`, { method: 'POST' });
     await start();

@@ -2,12 +2,12 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { builtRelease, RELEASE } from '../../../scripts/build-release.js';
+import { builtRelease, RELEASE_BEFORE_NODE_26 } from '../../../scripts/build-release.js';
 import { PREVIOUS_RELEASE } from '../../../src/core/ports/releases.js';
 import { FIELD_CASES } from '../../support/cluster/crossing/cases.js';
 import { loadBuild, THIS_BUILD, type Build } from '../../support/cluster/crossing/link.js';
 
-const folder = builtRelease(RELEASE);
+const folder = builtRelease(RELEASE_BEFORE_NODE_26);
 const released = FIELD_CASES.filter(({ field }) => field.is === 'sent' && field.since === PREVIOUS_RELEASE);
 const newer = FIELD_CASES.filter(({ field }) => field.is === 'sent' && field.since !== PREVIOUS_RELEASE);
 
