@@ -14,7 +14,7 @@ import type { TestApi } from '../ops/test-api/test-api.js';
 import type { Traces } from '../ops/trace/traces.js';
 import { coreLimits } from './core-limits.js';
 import { started, type Instance, type InstanceParts, type RunningBroker } from './instance.js';
-import { openJournal } from './store/journal.js';
+import { isNewStore, openJournal } from './store/journal.js';
 import { hasDeclarations } from './serving/connectors.js';
 import { Lifecycle, type Stage } from './serving/lifecycle.js';
 import { withReleasedNames, type PublicBroker } from './released-names.js';
@@ -35,6 +35,7 @@ export class SingleNodeRoot implements Instance, RunningBroker {
   #journal: Journal | undefined;
   #broker: OpenBroker | undefined;
   #hasStoredData = false;
+  #isNewStore = false;
 
   constructor(parts: InstanceParts) {
     this.#parts = parts;
@@ -136,6 +137,7 @@ export class SingleNodeRoot implements Instance, RunningBroker {
     return {
       name: 'store',
       start: async () => {
+        this.#isNewStore = journal === undefined && (await isNewStore(config.store));
         this.#journal = journal ?? (await openJournal({ ...parts, onLockLost: this.#lockLost.resolve }));
       },
       stop: async () => {
@@ -162,6 +164,7 @@ export class SingleNodeRoot implements Instance, RunningBroker {
           limits: { ...coreLimits(config), ...limits },
         });
         this.#hasStoredData = started(this.#journal).position > 0;
+        await this.#serving.security.recordIsolation(this.#broker, this.#isNewStore ? 'new' : 'used');
         await this.#rehearse(definitions);
         this.#serving.serve(this.#broker);
         await this.#serving.memory.whileStarting(() => this.#serving.setAliases());

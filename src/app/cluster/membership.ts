@@ -55,6 +55,7 @@ export class Membership {
   readonly #ownConnectors = deferred<Admit>();
   #cluster: Cluster | undefined;
   #standby: StandbyListeners | undefined;
+  #hasFoundNewCluster = false;
   #unserve: (() => void) | undefined;
   /** The open connections that `forward` has taken. */
   #forwardedConnections = 0;
@@ -63,6 +64,11 @@ export class Membership {
     this.#parts = parts;
     this.#id = parts.ids.uuid();
     this.#cache = createJournalCache(parts.clock);
+  }
+
+  /** Whether the cluster had never been served when this node joined it. */
+  get hasFoundNewCluster(): boolean {
+    return this.#hasFoundNewCluster;
   }
 
   get hasJoined(): boolean {
@@ -230,6 +236,8 @@ export class Membership {
       if (partitions > config.nats.partitions)
         log.info('The cluster has more partitions than NATS_PARTITIONS, and keeps them', { partitions });
       else requirePartitions(config, cluster.inventory.partitionCount);
+      this.#hasFoundNewCluster ||=
+        cluster.inventory.partitionCount === 0 || (await cluster.inventory.isNew());
       // Now, so that a node never reports ready and then finds that a partition's streams cannot be created.
       await prepareToServe(cluster.inventory, {
         partitions: config.nats.gateway ? 1 : partitions,

@@ -370,6 +370,11 @@ export class ClusterRoot implements Instance, RunningBroker {
       requirePartitions(this.config, partitionCountIn(controller.broker.registry));
       serving.serve(controller.broker);
     }
+    const { broker } = node ?? controller;
+    // An import fills a cluster that has never been served.
+    const isNew =
+      this.#membership.hasFoundNewCluster && broker.queues('').length + broker.logs('').length === 0;
+    await serving.security.recordIsolation(broker, isNew ? 'new' : 'used');
     await serving.setAliases();
     await this.#membership.releasePorts();
     // The clients that have waited for this node must not publish before the declared routes exist.

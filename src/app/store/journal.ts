@@ -20,6 +20,14 @@ export interface JournalParts {
 
 export const IN_MEMORY_WARNING = 'The store is in memory: all data is lost when this process exits';
 
+/** Whether `openJournal` is going to create the store. One in memory may follow any earlier one, of which it knows nothing. */
+export async function isNewStore({ engine, path }: StoreConfig): Promise<boolean> {
+  if (engine !== 'disk') return false;
+  const { storeExists } = await import('../../journal/disk/index.js');
+  // `openJournal` explains why a folder cannot be read.
+  return !(await storeExists(path).catch(() => true));
+}
+
 /** Loads and opens the configured journal. Rejects if the directory is in use, damaged or too new. */
 export async function openJournal({ config, hasBanner = false, ...parts }: JournalParts): Promise<Journal> {
   switch (config.engine) {

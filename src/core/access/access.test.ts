@@ -36,7 +36,7 @@ async function gate(rules = RULES): Promise<{
 }> {
   const broker = await openBroker({ journal: new MemoryJournal(), clock: new ManualClock(), log: silentLog });
   brokers.push(broker);
-  const gate = new PolicyGate(broker, new AccessPolicy(rules));
+  const gate = new PolicyGate(broker, new AccessPolicy(rules), undefined, 'off');
   return { broker, gate, client: (id) => gate.clientOf(id, NO_HOST) };
 }
 

@@ -15,7 +15,6 @@ import type {
   ServeRequest,
 } from '../live/types.js';
 import type { GatedClient, PolicyGate } from './gatekeeper.js';
-import { groupFor } from './groups.js';
 import type { AccessDenied, Requirement } from './resource.js';
 
 /** Live traffic with one client's access checks. A refused call throws AccessDenied. */
@@ -40,7 +39,12 @@ export class AuthorizedLive implements LiveTraffic {
     const pattern = request.pattern as ChannelName;
     this.#client.require('events', 'read', pattern);
     const sink = /[*>]/.test(pattern) ? this.#allowedOnly(request.sink) : request.sink;
-    const group = groupFor(this.#client, 'events', request.group);
+    const group = this.#client.joinGroup({
+      kind: 'events',
+      channel: pattern,
+      group: request.group,
+      members: [],
+    });
     const subscription = this.#live.subscribe({ ...request, group, sink });
     return this.#tracked({ kind: 'events', access: 'read', channel: pattern }, subscription, request.sink);
   }
@@ -91,7 +95,8 @@ export class AuthorizedLive implements LiveTraffic {
   serve(request: ServeRequest): LiveSubscription {
     this.#client.require(request.kind, 'read', request.channel);
     const { kind, channel } = request;
-    const subscription = this.#live.serve({ ...request, group: groupFor(this.#client, kind, request.group) });
+    const group = this.#client.joinGroup({ kind, channel, group: request.group, members: [] });
+    const subscription = this.#live.serve({ ...request, group });
     return this.#tracked({ kind, access: 'read', channel }, subscription, request.sink);
   }
 

@@ -2,6 +2,8 @@ import type { Broker } from '../broker-api.js';
 import { nameOf } from './principal.js';
 import type { ChannelName } from '../channel-name.js';
 import { AuthorizedBroker } from './authorized-broker.js';
+import { GroupClaims, recordsOwnGroups } from './group-claims.js';
+import { isolatedGroup, type GroupRequest, type GroupRules } from './groups.js';
 import { AccessPolicy, ALL_GRANTS, grantBit, type Policy } from './policy.js';
 import {
   ACCESSES,
@@ -44,6 +46,8 @@ export interface Client {
    * through the unchecked broker. Work started through `broker` ends by itself. Returns a function that stops watching.
    */
   whileAllowed(requirement: Requirement, end: (refusal: AccessDenied) => void): () => void;
+  /** The group that the client joins under this name. Call it only for a client who may read the channel. See `isolatedGroup`. */
+  joinGroup(request: GroupRequest): string;
   /** False if the client certainly has no right to any channel with this prefix. */
   reaches(prefix: string): boolean;
   /** Whether the broker has users, this is none of them, and no rule gives it a right. */
@@ -112,6 +116,12 @@ export interface Tracked {
   readonly end: (reason: AccessDenied) => void;
 }
 
+/**
+ * Whether users are isolated. With `by-default`, the configuration does not say so, and the same configuration has let users share
+ * groups in earlier releases.
+ */
+export type Isolation = 'off' | 'by-default' | 'chosen';
+
 /** The size of the client cache. The oldest entry is evicted first. */
 const CLIENTS_MAX = 10_000;
 
@@ -123,7 +133,7 @@ export class OpenGate implements Gatekeeper {
 
   constructor(broker: Broker, observer?: AccessObserver) {
     this.#broker = broker;
-    this.#checking = new PolicyGate(broker, new AccessPolicy([]), observer);
+    this.#checking = new PolicyGate(broker, new AccessPolicy([]), observer, 'off');
   }
 
   decidedClient(principal: string, origin: Origin, decide: Decision): Client {
@@ -143,6 +153,7 @@ export class OpenGate implements Gatekeeper {
       sees: () => true,
       requireSight: () => undefined,
       whileAllowed: () => () => undefined,
+      joinGroup: ({ group }) => group,
       reaches: () => true,
       isRemoved: () => false,
       noteRefusal: () => undefined,
@@ -178,11 +189,17 @@ export class PolicyGate implements Gatekeeper {
 
   readonly observer: AccessObserver | undefined;
   readonly isolatesUsers: boolean;
+  readonly groupRules: GroupRules;
   /** Call `replace` when its answers change. */
   denials: Denials | undefined;
 
-  constructor(broker: Broker, policy: Policy, observer?: AccessObserver, isolatesUsers = false) {
-    this.isolatesUsers = isolatesUsers;
+  constructor(broker: Broker, policy: Policy, observer: AccessObserver | undefined, isolation: Isolation) {
+    this.isolatesUsers = isolation !== 'off';
+    this.groupRules = {
+      claims: new GroupClaims(broker),
+      hasOwnGroups: () => isolation === 'chosen' || recordsOwnGroups(broker.registry),
+      memberOf: (principal) => this.clientOf(principal, NO_HOST),
+    };
     this.observer = observer;
     this.broker = broker;
     this.#policy = policy;
@@ -317,6 +334,10 @@ export class GatedClient implements Client {
 
   whileAllowed(requirement: Requirement, end: (refusal: AccessDenied) => void): () => void {
     return this.#gate.track(this, { requirement, end });
+  }
+
+  joinGroup(request: GroupRequest): string {
+    return this.isIsolated ? isolatedGroup(this, request, this.#gate.groupRules) : request.group;
   }
 
   reaches(prefix: string): boolean {

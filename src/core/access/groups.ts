@@ -1,16 +1,36 @@
-/**
- * Stands between a group's name and its user's name. An isolated user has separate groups, because the members of a group
- * take messages from each other, and the right to read a topic must not allow that.
- */
+/** Which group a client joins. The members of a group take messages from each other, and the right to read a topic must not allow that. */
 import type { ChannelName } from '../channel-name.js';
+import { BrokerError } from '../errors.js';
+import type { GroupClaims } from './group-claims.js';
+import { nameOf } from './principal.js';
 import type { Requirement, ResourceKind } from './resource.js';
 
+/** Stands between a group's name and its user's name. */
 export const USER_SEPARATOR = '~';
+
+export interface GroupRequest {
+  readonly kind: ResourceKind;
+  /** The channel or the pattern that the group reads. */
+  readonly channel: ChannelName;
+  /** Empty: the client is in no group. */
+  readonly group: string;
+  /** The principals who are known to be members of the group with this very name. */
+  readonly members: readonly string[];
+}
 
 interface Member {
   readonly clientId: string;
-  readonly isIsolated: boolean;
+  readonly principal: string;
   may(requirement: Requirement): boolean;
+  noteRefusal(requirement: Requirement): void;
+}
+
+/** What a gate knows of the groups of its isolated users. */
+export interface GroupRules {
+  readonly claims: GroupClaims;
+  /** False for a store in which users may have shared groups without a right. */
+  hasOwnGroups(): boolean;
+  memberOf(principal: string): Pick<Member, 'may'>;
 }
 
 /** A user's own variant of a name that clients choose. No two users get the same result. */
@@ -24,9 +44,28 @@ export function groupChannel(group: string): ChannelName {
   return `polymq.group.${group}` as ChannelName;
 }
 
-/** The group that a client joins under this name. An isolated user has its own, unless it may read the group's channel. */
-export function groupFor(client: Member, kind: ResourceKind, group: string): string {
-  const isShared =
-    group === '' || !client.isIsolated || client.may({ kind, access: 'read', channel: groupChannel(group) });
-  return isShared ? group : qualifiedName(group, client.clientId);
+/**
+ * The group that an isolated user joins under a name. With the right to the group's channel, that is the shared one. Otherwise it is
+ * the user's own, or, where that could split a shared group, the shared one unless another user has it. Throws `forbidden` then.
+ */
+export function isolatedGroup(client: Member, request: GroupRequest, rules: GroupRules): string {
+  const { kind, channel, group, members } = request;
+  if (group === '') return group;
+  const right = { kind, access: 'read', channel: groupChannel(group) } as const;
+  const mayShare = client.may(right);
+  const holder = rules.claims.holderOf(request);
+  if (holder === undefined && rules.hasOwnGroups())
+    return mayShare ? group : qualifiedName(group, client.clientId);
+  // A user who may no longer read the channel gives the group up.
+  const reads = (principal: string): boolean =>
+    rules.memberOf(principal).may({ kind, access: 'read', channel });
+  const users = [holder ?? [], members].flat().filter(reads);
+  if (users.length === 0) rules.claims.claim(request, client.principal);
+  if (mayShare || users.length === 0 || users.some((one) => nameOf(one) === client.clientId)) return group;
+  client.noteRefusal(right);
+  throw new BrokerError(
+    'forbidden',
+    `Access denied: ${client.clientId} may not join the group '${group}' of ${channel}, which another user has. ` +
+      `To share its messages, grant Read on ${right.channel}. To get all of them, choose another group name`,
+  );
 }

@@ -39,7 +39,7 @@ beforeEach(async () => {
     enable: true,
     jwtConfig: { key: SECRET },
   });
-  gate = new PolicyGate(broker, new AccessPolicy(EVERYTHING));
+  gate = new PolicyGate(broker, new AccessPolicy(EVERYTHING), undefined, 'off');
   api = await buildAdmin({
     gate,
     identity: new TokenVerifier(jwtConfig, clock),

@@ -14,8 +14,10 @@ import {
   PolicyGate,
   type AccessObserver,
   type Gatekeeper,
+  type Isolation,
   type Refusals,
 } from '../../core/access/gatekeeper.js';
+import { RECORD_OWN_GROUPS, recordsOwnGroups } from '../../core/access/group-claims.js';
 import type { AccessPolicy, Policy } from '../../core/access/policy.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { AuthenticationConfig, AuthorizationConfig, SecurityConfig } from '../config/security.js';
@@ -266,7 +268,7 @@ export class Security {
         this.audit.record('read', clientId, origin, `${action} ${resource}`),
     };
     if (policy === undefined) return new OpenGate(broker, observer);
-    this.#gate = new PolicyGate(broker, policy, observer, this.#authorization.isolateUsers);
+    this.#gate = new PolicyGate(broker, policy, observer, this.#isolation);
     this.#gate.denials =
       rules &&
       ((user, origin, channel) => {
@@ -274,6 +276,19 @@ export class Security {
         return resource === undefined ? 0 : rules.denied(user, origin, resource);
       });
     return this.#gate;
+  }
+
+  get #isolation(): Isolation {
+    return this.#authorization.isolateUsers ? 'chosen' : 'off';
+  }
+
+  /** Gives each user its own groups for good, unless users may have shared groups in this store without a right. Call it before any client connects. */
+  async recordIsolation(broker: Broker, store: 'new' | 'used'): Promise<void> {
+    const isolation = this.#wholePolicy() === undefined ? 'off' : this.#isolation;
+    if (isolation === 'off' || recordsOwnGroups(broker.registry)) return;
+    if (store === 'new') await broker.change([RECORD_OWN_GROUPS]);
+    // The setting applies without the entry, so a store that is full must still open.
+    else if (isolation === 'chosen') await broker.change([RECORD_OWN_GROUPS]).catch(() => undefined);
   }
 
   #openStores(broker: Broker): RuleStore | undefined {

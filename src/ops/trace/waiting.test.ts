@@ -224,7 +224,7 @@ describe('why a message waits', () => {
     await q.send('q.g.a', 'first', 'second');
     await q.receive();
     const rules = [{ clientId: 'reader', channel: 'q', kinds: ['queue'], accesses: ['read'] }] as const;
-    const gate = new PolicyGate(q.broker, new AccessPolicy(rules));
+    const gate = new PolicyGate(q.broker, new AccessPolicy(rules), undefined, 'off');
     const seen = await waitingOf(q.events, gate.clientOf('reader', NO_HOST));
     expect(seen.map(({ consumer }) => consumer)).toEqual(['worker', 'worker']);
     expect(JSON.stringify(seen)).not.toMatch(/192\.0|billing|test-1|client\//);
@@ -301,7 +301,10 @@ describe('a queue that has never had a consumer', () => {
       isNamed,
     );
     const rules = [{ clientId: 'reader', channel: sentTo, kinds: ['queue'], accesses: ['read'] }] as const;
-    const reader = new PolicyGate(q.broker, new AccessPolicy(rules)).clientOf('reader', NO_HOST);
+    const reader = new PolicyGate(q.broker, new AccessPolicy(rules), undefined, 'off').clientOf(
+      'reader',
+      NO_HOST,
+    );
     expect((await q.why('a', reader))?.sentence).not.toContain('similar');
   });
 });

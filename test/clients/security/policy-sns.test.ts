@@ -41,7 +41,10 @@ describe('SNS', () => {
       const policy = new AccessPolicy([
         { clientId: '.*', channel: 'sns.mine', kinds: ['queue'], accesses: ACCESSES },
       ]);
-      const client = new PolicyGate(server().running.broker, policy).clientOf('alice', NO_HOST);
+      const client = new PolicyGate(server().running.broker, policy, undefined, 'off').clientOf(
+        'alice',
+        NO_HOST,
+      );
       const services = {
         config: server().running.config.connectors.aws,
         queues: new QueueRegistry(client.broker),

@@ -29,7 +29,10 @@ const tokens: Identity = {
 
 async function access(identity: Identity, rules?: ConstructorParameters<typeof AccessPolicy>[0]) {
   const broker = await openBroker({ journal: new MemoryJournal(), clock: new ManualClock(), log: silentLog });
-  const gate = rules === undefined ? new OpenGate(broker) : new PolicyGate(broker, new AccessPolicy(rules));
+  const gate =
+    rules === undefined
+      ? new OpenGate(broker)
+      : new PolicyGate(broker, new AccessPolicy(rules), undefined, 'off');
   const mapping = new QueueChannelMapping({ defaultVhost: 'default', strict: true });
   return new ConnectorAccess({
     local: new LocalAccess(broker, []),

@@ -75,6 +75,7 @@ export function createClients(
     sees: (kind, channel) => client.sees(kind, channel),
     requireSight: (kind, channel) => client.requireSight(kind, channel),
     whileAllowed: (requirement, end) => client.whileAllowed(requirement, end),
+    joinGroup: (request) => client.joinGroup(request),
     reaches: (prefix) => client.reaches(prefix),
     isRemoved: () => client.isRemoved(),
     noteRefusal: (requirement, action) => client.noteRefusal(requirement, action),

@@ -21,7 +21,7 @@ const open = () => openBroker({ journal: new MemoryJournal(), clock: new ManualC
 describe('a declaration', () => {
   it('is checked as a whole, and audited only on success', async () => {
     const observer = { refused: vi.fn(), changed: vi.fn() };
-    const client = new PolicyGate(await open(), POLICY, observer).clientOf('ann', NO_HOST);
+    const client = new PolicyGate(await open(), POLICY, observer, 'off').clientOf('ann', NO_HOST);
     expect(() => authorize(client, 'move', MOVE, 'c')).toThrow('may not write queue c');
     const audit = authorize(client, 'move', MOVE, 'b');
     expect(observer.changed).not.toHaveBeenCalled();
@@ -44,7 +44,10 @@ it.each([true, false])(
     const broker = await open();
     const channel = channelName('a');
     await broker.change([{ do: 'create-queue', channel, settings: { isInternal: true } }]);
-    const client = new PolicyGate(broker, POLICY, undefined, isolates).clientOf('ann', NO_HOST);
+    const client = new PolicyGate(broker, POLICY, undefined, isolates ? 'chosen' : 'off').clientOf(
+      'ann',
+      NO_HOST,
+    );
     const [{ status }] = await Promise.allSettled([
       client.broker.purge(channel, { ready: true, delayed: true, inFlight: true }),
     ]);

@@ -1,5 +1,5 @@
 import type { Client } from '../../../core/access/gatekeeper.js';
-import { groupFor, qualifiedName } from '../../../core/access/groups.js';
+import { qualifiedName } from '../../../core/access/groups.js';
 import { nameOf } from '../../../core/access/principal.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
@@ -9,7 +9,7 @@ import { copyingAll, type Subscriber, type Subscription } from '../publishing/su
 import { recordsWith, subscriberLimits } from '../store/queues.js';
 import { MQTT_RIGHTS } from '../topics/declarations.js';
 import { parseSubscription } from '../topics/filters.js';
-import { SHARE_PREFIX, shareChannel } from '../topics/names.js';
+import { SHARE_PREFIX, shareChannel, topicChannel } from '../topics/names.js';
 import type { Qos } from '../wire/packets.js';
 import { Claims, type Claimant } from './claims.js';
 import type { MqttSession } from './session.js';
@@ -89,7 +89,7 @@ export class Shares {
     return group === undefined ? undefined : this.get(group, filter);
   }
 
-  /** The group that a client joins under this name. Throws AccessDenied for a kept one that it has no right to. */
+  /** The group that a client joins under this name. Throws `forbidden` for a kept one or another user's, unless it has the right. */
   groupToJoin(client: Client, group: string, filter: string): string {
     if (!client.isChecked || this.#parts.queues.isAlias(shareChannel(group, filter))) return group;
     // A user's sessions stay together when its rights or the setting change. Otherwise it would get each message twice.
@@ -97,9 +97,10 @@ export class Shares {
       this.get(name, filter)?.hasMember(({ user }) => user !== undefined && nameOf(user) === client.clientId),
     );
     if (joined !== undefined) return joined;
-    if (this.get(group, filter)?.record.isKept === true)
-      requireNeeds(client, MQTT_RIGHTS.subscribe.each.keptShare, group);
-    return groupFor(client, 'queue', group);
+    const shared = this.get(group, filter);
+    if (shared?.record.isKept === true) requireNeeds(client, MQTT_RIGHTS.subscribe.each.keptShare, group);
+    const members = [...new Set(Array.from(shared?.members ?? [], ({ user }) => user ?? []).flat())];
+    return client.joinGroup({ kind: 'queue', channel: topicChannel(filter), group, members });
   }
 
   /** Replaces those in memory with those of the registry, which have no members yet. */

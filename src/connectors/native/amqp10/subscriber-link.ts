@@ -6,7 +6,7 @@ import type { CallMetadata, ServerStreamCall, StreamCallEvent } from '../../../t
 import { Listeners } from '../../../transport/grpc/listeners.js';
 import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
 import { CallError } from '../errors.js';
-import { groupFor } from '../../../core/access/groups.js';
+import type { ChannelName } from '../../../core/channel-name.js';
 import { privateGroup } from '../events/private-group.js';
 import {
   EventsStoreType,
@@ -68,7 +68,9 @@ async function ownPosition(
 ): Promise<string> {
   if (link.request.source?.expiryPolicy !== 'never') return privateGroup(service.ids.uuid());
   const name = durableName(containerId, link.request.name);
-  const key = `${channel} ${groupFor(service.client, 'log', name)}`;
+  const log = channel as ChannelName;
+  service.client.require('log', 'read', log);
+  const key = `${channel} ${service.client.joinGroup({ kind: 'log', channel: log, group: name, members: [] })}`;
   const inUse = (): AmqpError => new AmqpError(CONDITIONS.notAllowed, 'durable subscription in use');
   if (durables.has(key)) throw inUse();
   durables.add(key);

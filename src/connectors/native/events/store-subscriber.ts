@@ -1,6 +1,6 @@
 import { within } from '../../../base/within.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
-import { groupFor, qualifiedName } from '../../../core/access/groups.js';
+import { qualifiedName } from '../../../core/access/groups.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import { FlowWriter, type ServerStreamCall } from '../../../transport/grpc/service-calls.js';
@@ -92,7 +92,9 @@ export class StoreSubscriber {
 
 function readerRequest(client: Client, { request, metadata }: Call): ReaderRequest {
   const { channel, clientId } = request;
-  const group = groupFor(client, 'log', request.group);
+  const group = isPrivateGroup(request.group)
+    ? request.group
+    : client.joinGroup({ kind: 'log', channel: channel as ChannelName, group: request.group, members: [] });
   // No event is skipped when a user moves from the shared group to its own, or back.
   const former = group === request.group ? qualifiedName(group, client.clientId) : request.group;
   return {

@@ -194,7 +194,7 @@ describe("a client's commits and locks", () => {
       kinds: ['queue'] as const,
       accesses: [access],
     }));
-    const gate = new PolicyGate(broker, new AccessPolicy(rules));
+    const gate = new PolicyGate(broker, new AccessPolicy(rules), undefined, 'off');
     const [reader, writer] = [gate.clientOf('read', NO_HOST).broker, gate.clientOf('write', NO_HOST).broker];
     const lock = await lockOf('a');
     const refused = [
