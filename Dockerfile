@@ -33,8 +33,9 @@ COPY --from=build /build/docs/openapi.json docs/
 COPY --from=build /build/dist dist
 COPY --from=build /build/image/bin /usr/local/bin
 COPY --from=build --chown=1000:1000 /build/image/data /data
-# Only the dev profile reads POLYMQ_DEV_*.
-ENV NODE_ENV=production STORE_PATH=/data POLYMQ_DEV_HOST=0.0.0.0 \
+# POLYMQ_SERVE_* and POLYMQ_DEV_* are defaults of those profiles, which a configuration file overrides.
+# With this host, `serve` does not start without logins or AUTHENTICATION_ENABLE=false.
+ENV NODE_ENV=production STORE_PATH=/data POLYMQ_SERVE_HOST=0.0.0.0 POLYMQ_DEV_HOST=0.0.0.0 \
   POLYMQ_DEV_INIT_FOLDERS=/etc/localstack/init/ready.d,/docker-entrypoint-initaws.d
 VOLUME /data
 # The base image's `node` user, by number so that Kubernetes can verify runAsNonRoot.

@@ -15,6 +15,7 @@ export function givenValue(sources: readonly Source[], key: string): unknown {
 /** What presets, strict mode and the profile add, if `given` selects them. All of it ranks below `given`. */
 export function profileSources(given: readonly Source[], environment: Environment): readonly Source[] {
   const isStrict = asBoolean(givenValue(given, 'strict.enable')) === true;
+  const isDev = asText(givenValue(given, 'profile'))?.trim().toLowerCase() === 'dev';
   const points = [givenValue(given, 'strict.points')].flat().map(asText).join(',');
   const enforces = selectPoints(isStrict, points);
   const strictDefaults = new Map(
@@ -25,7 +26,7 @@ export function profileSources(given: readonly Source[], environment: Environmen
   return [
     presetSource(given),
     valuesSource('strict mode', strictDefaults),
-    ...devSources(given, environment),
+    ...(isDev ? devSources(given, environment) : [serveSource(environment)]),
   ];
 }
 
@@ -38,10 +39,14 @@ function presetSource(given: readonly Source[]): Source {
   return valuesSource('default', new Map(defaults));
 }
 
+/** The container image's default host. On loopback, a container's published ports would lead nowhere. */
+function serveSource(environment: Environment): Source {
+  const host = environment['POLYMQ_SERVE_HOST'] ?? '';
+  return valuesSource('default', new Map(host === '' ? [] : [['host', host]]));
+}
+
 /** Other products' variables, then the defaults of the `dev` profile. */
 function devSources(given: readonly Source[], environment: Environment): readonly Source[] {
-  if (asText(givenValue(given, 'profile'))?.trim().toLowerCase() !== 'dev') return [];
-
   const defaults = new Map(SETTINGS.map(({ key, devDefault }) => [key, devDefault]));
   for (const key of CONNECTOR_SWITCHES) defaults.set(key, true);
   const [persistence = ''] = namesSet({ name: 'PERSISTENCE', prefix: 'LOCALSTACK_' }, environment);

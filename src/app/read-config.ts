@@ -1,4 +1,4 @@
-import { FileError, readTextFile } from '../input/files/read-file.js';
+import { emptyFile, FileError, readTextFile } from '../input/files/read-file.js';
 import { asBoolean, asText } from '../input/files/scalars.js';
 import { ConfigError, loadConfig, type Loaded } from '../ops/config/load.js';
 import {
@@ -10,6 +10,7 @@ import {
 } from '../ops/config/source.js';
 import { findUnknownVariables, type UnknownVariable } from '../ops/config/unknown-variables.js';
 import { PRIVATE_SETTINGS, privateDefaults } from './dev/private-broker.js';
+import { withImpliedDefaults } from './implied-defaults.js';
 import type { ImportRequest } from './import/imports.js';
 import { addressWarnings } from './kubemq/addresses.js';
 import {
@@ -88,13 +89,10 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
   const foreign = await readForeignVariables([...sources, ...defaults], environment);
   const loaded = loadConfig(
     settingsSchema,
-    withRelaxedSettings([
-      // First, because its lists include the entries of the other sources.
-      valuesSource('import', imported),
-      ...sources,
-      foreign.source,
-      ...defaults,
-    ]),
+    // The imports come first, because their lists include the entries of the other sources.
+    withRelaxedSettings(
+      withImpliedDefaults([valuesSource('import', imported), ...sources, foreign.source], defaults),
+    ),
   );
   const unsupported = checkUnsupportedVariables(environment, loaded.config, file);
   const unguarded = [...aliases.problems, ...unsupported.problems];
@@ -136,7 +134,10 @@ export function configFrom(overrides: ConfigOverrides): Config {
 
 /** The defaults of the chosen profile with `given` on top, of which the first wins. Throws ConfigError. */
 export function configOfSources(given: readonly Source[]): Config {
-  const sources = [...given, ...profileSources(given, {}), valuesSource('default', memoryDefaults())];
+  const sources = withImpliedDefaults(given, [
+    ...profileSources(given, {}),
+    valuesSource('default', memoryDefaults()),
+  ]);
   return checked(loadConfig(settingsSchema, withRelaxedSettings(sources))).config;
 }
 
@@ -157,6 +158,7 @@ export function variableNamesBySetting(): ReadonlyMap<string, readonly string[]>
 const OTHER_VARIABLES = [
   'CONFIG',
   'CONFIG_DIR',
+  'SERVE_HOST',
   'KIT_COMMAND',
   'KIT_CACHE',
   'KEEP_OPEN_SECONDS',
@@ -192,7 +194,10 @@ function checked(loaded: Loaded<Config>, isOffline = false): Loaded<Config> {
 
 function readConfigFile(name: string, file: string): string {
   try {
-    return readTextFile(name, file);
+    const text = readTextFile(name, file);
+    // A file that was cut off or never filled would start a broker without its logins, on another store.
+    if (text.trim() === '') throw emptyFile(name, file);
+    return text;
   } catch (error) {
     throw error instanceof FileError ? new ConfigError([error.message]) : error;
   }

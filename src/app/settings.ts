@@ -21,6 +21,7 @@ import {
 import { settingsOf } from '../ops/config/setting.js';
 import { strictPointProblems, strictSettings, testApiSettings } from '../ops/config/test-api.js';
 import { otelSettings, traceSettings } from '../ops/config/trace.js';
+import { exposureProblems } from '../ops/security/exposure.js';
 import { routesSetting } from '../ops/routes/definition.js';
 import type { CONNECTORS } from './connector-list.js';
 import { DESCRIPTORS, enabledConnectors } from './serving/connectors.js';
@@ -94,6 +95,7 @@ export function crossProblems(config: Config, isOffline = false): readonly strin
   return [
     ...portProblems(config),
     ...securityProblems(config),
+    ...exposureProblems(config),
     ...quotaProblems(config.quotas),
     ...strictPointProblems(config.strict.points),
     ...connectorProblems,
@@ -160,7 +162,14 @@ function securityProblems({ security, authentication, authorization }: Config): 
     );
   }
   problems.push(...authenticationProblems(authentication));
-  if (authorization.enable && !given(authorization.policyData, authorization.filePath)) {
+  const hasPolicy = given(authorization.policyData, authorization.filePath);
+  if (hasPolicy && !authorization.enable) {
+    const name = authorization.policyData === '' ? 'AUTHORIZATION_FILE_PATH' : 'AUTHORIZATION_POLICY_DATA';
+    problems.push(
+      `${name}: is set, but AUTHORIZATION_ENABLE=false would leave the policy unenforced. Remove one of the two`,
+    );
+  }
+  if (authorization.enable && !hasPolicy) {
     problems.push(
       'AUTHORIZATION_FILE_PATH: authorization is enabled, but there is no access policy. Set this or AUTHORIZATION_POLICY_DATA',
     );

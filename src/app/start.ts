@@ -1,7 +1,6 @@
 import { SystemClock, type Clock } from '../base/clock.js';
 import { SystemIds, type IdSource } from '../base/ids.js';
 import { silentLog, type Log } from '../base/log.js';
-import { warnIfExposed } from '../ops/security/exposure.js';
 import type { Instance, InstanceParts, RunningBroker } from './instance.js';
 import { explainListenFailure } from './serving/listen-failure.js';
 import { configFrom, type ConfigOverrides } from './read-config.js';
@@ -30,7 +29,6 @@ export async function startPolymq(options: StartOptions = {}): Promise<RunningBr
   const clock = options.clock ?? new SystemClock();
   const config = configFrom(options.config ?? {});
   const log = options.log ?? silentLog;
-  warnIfExposed(config, log);
   const instance = createInstance({
     config,
     clock,

@@ -6,6 +6,9 @@ import { RELEASES } from './contents.js';
 import { missingFrom, surface, type Load } from './surface.js';
 
 const CHANGED_ON_PURPOSE = [
+  // Without logins, the broker listens on loopback, and only an explicit `false` allows another address.
+  'setting host = "0.0.0.0"',
+  'setting authentication.enable = false',
   // The default is now `auto`: like `*`, except that a public page cannot call a loopback address.
   'setting rest.corsAllowOrigins = "*"',
   // Raised, so that a home automation client can subscribe to each of its devices.

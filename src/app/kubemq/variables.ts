@@ -26,7 +26,7 @@ const isDeployed = ({ profile, host }: Config): boolean => profile !== 'dev' || 
 const KAFKA_LOGIN: Guard = {
   when: 'if Kafka is served without a login',
   isOpen: ({ connectors: { kafka }, authentication }) =>
-    kafka.enable && kafka.users.length === 0 && !authentication.enable,
+    kafka.enable && kafka.users.length === 0 && authentication.enable !== true,
 };
 
 const hasCertificate = ({ security }: Config): boolean => security.certFilename + security.certData !== '';
@@ -44,8 +44,8 @@ const CLIENT_CERTIFICATES: Guard = {
 };
 
 const LOGIN: Guard = {
-  when: 'without `AUTHENTICATION_ENABLE`',
-  isOpen: ({ authentication }) => !authentication.enable,
+  when: 'without logins',
+  isOpen: ({ authentication }) => authentication.enable !== true,
 };
 
 const OLDER_TLS = {
@@ -76,7 +76,7 @@ export const KUBEMQ_VARIABLES: Readonly<Record<string, readonly Row[]>> = {
     unsupported(
       'AUTHENTICATION_TYPE',
       'Tokens are verified with the key or the provider that is configured.',
-      { isSilent: (_, { authentication }) => authentication.enable },
+      { isSilent: (_, { authentication }) => authentication.enable === true },
     ),
     alias('AUTHORIZATION_POLICY_DATA', 'AUTHORIZATION_POLICY_DATA', {
       convert: decodeBase64,
@@ -87,9 +87,8 @@ export const KUBEMQ_VARIABLES: Readonly<Record<string, readonly Row[]>> = {
       'Polymq does not download a policy. Save it, and set `AUTHORIZATION_FILE_PATH`.',
       {
         guard: {
-          when: 'if authorization is on and has no other policy',
-          isOpen: ({ authorization: { enable, policyData, filePath } }) =>
-            enable && policyData + filePath === '',
+          when: 'if there is no other policy',
+          isOpen: ({ authorization: { policyData, filePath } }) => policyData + filePath === '',
         },
       },
     ),
@@ -116,7 +115,8 @@ export const KUBEMQ_VARIABLES: Readonly<Record<string, readonly Row[]>> = {
       'API_BIND_ADDRESS',
       'All ports listen on `POLYMQ_HOST`. Set that, or guard the admin port with `polymq secure`.',
       {
-        isSilent: (text, { host }) => [host, '0.0.0.0', '::'].includes(text),
+        isSilent: (text, { host }) =>
+          text === host || (!isLoopbackHost(host) && ['0.0.0.0', '::'].includes(text)),
         guard: {
           when: 'if the admin port would be reachable at another address',
           isOpen: ({ host }) => !isLoopbackHost(host),

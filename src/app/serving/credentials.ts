@@ -126,14 +126,6 @@ export class ConnectorCredentials implements CredentialLists {
       .map(({ name, port }) => ({ listener: name, port }));
   }
 
-  warnOfOpenPorts(log: Log): void {
-    const open = this.openPorts().map(({ listener, port }) => `${port} (${listener})`);
-    if (open.length > 0)
-      log.warn(
-        `Some ports ask for a login, but these do not, and they reach the same messages: ${open.join(', ')}. Guard all ports with \`polymq secure\``,
-      );
-  }
-
   warnOfUncertifiedHosts({ credentials }: TlsSource, log: Log): void {
     const certificate = new X509Certificate(credentials.certificate);
     for (const { title, tls, advertised } of this.#enabled.flatMap((one) => listenersOf(one, this.#config)))

@@ -111,13 +111,8 @@ async function warnAsStart(serving: Serving, config: InstanceParts['config'], lo
   await spanExport.start();
   await spanExport.stop();
   const { host } = config;
-  for (const { name, port, connector } of plannedListeners(config, serving.security.tls)) {
-    const address = { name, host, port };
-    serving.bound([address]);
+  for (const { name, port, connector } of plannedListeners(config, serving.security.tls))
     enabledConnectors(config)
       .find((one) => one.name === connector)
-      ?.announce?.(config, address, log);
-  }
-  serving.bound([{ name: 'api', host, port: config.api.port }]);
-  serving.warnOfOpenPorts();
+      ?.announce?.(config, { name, host, port }, log);
 }

@@ -428,16 +428,10 @@ export class Serving {
         });
         close = stop;
         this.bound([await server.start()]);
-        this.warnOfOpenPorts();
         this.#doors.set('api', (socket) => server.admit(socket));
       },
       stop: () => close(),
     };
-  }
-
-  /** Call it when all listeners are bound. */
-  warnOfOpenPorts(): void {
-    this.#credentials.warnOfOpenPorts(this.#parts.log);
   }
 
   /** Serves a connection that was accepted elsewhere, on the listener of that name. */

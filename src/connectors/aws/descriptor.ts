@@ -108,7 +108,7 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
   settings,
   switches: ['connectors.aws.enable'],
   check: ({ authentication, authorization, store, connectors: { aws }, functions, triggers }) => [
-    ...(authentication.enable && authentication.users.length + aws.credentials.length === 0
+    ...(authentication.enable === true && authentication.users.length + aws.credentials.length === 0
       ? [
           'CONNECTORS_AWS_CREDENTIALS: authentication is enabled, but without access keys the AWS port would accept everyone. Add a key, or disable the AWS connector',
         ]
@@ -122,7 +122,7 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
       ? ['CONNECTORS_AWS_EXTRA_PORTS: not available in a cluster. Remove it']
       : []),
     ...(aws.otherServicesUrl !== '' &&
-    (authentication.enable || authorization.enable || aws.credentials.length > 0)
+    (authentication.enable === true || authorization.enable || aws.credentials.length > 0)
       ? [
           'CONNECTORS_AWS_OTHER_SERVICES_URL: not available with authentication, access rules or CONNECTORS_AWS_CREDENTIALS, because forwarded requests and their bucket notifications are not checked. Remove it, and point those clients at the other endpoint',
         ]

@@ -45,7 +45,7 @@ export interface ConnectorDescriptor<
   /** Errors in the combination of settings, one line each. Called only when the connector is enabled. */
   check?(
     settings: Settings & {
-      readonly authentication: { readonly enable: boolean; readonly users: readonly unknown[] };
+      readonly authentication: { readonly enable?: boolean | undefined; readonly users: readonly unknown[] };
       readonly authorization: { readonly enable: boolean };
       readonly store: { readonly engine: string };
       readonly security: {

@@ -101,7 +101,7 @@ export function readSharedSecretFile(setting: string, path: string): readonly Bu
   return [...(decoded === undefined ? [] : [Buffer.from(decoded)]), Buffer.from(asUtf8), bytes];
 }
 
-function emptyFile(setting: string, path: string): FileError {
+export function emptyFile(setting: string, path: string): FileError {
   return new FileError(
     `${setting}: ${path} is empty. Check the command or the mount that should have filled it`,
   );

@@ -18,6 +18,8 @@ export type SettingNotes = {
   readonly products?: readonly string[];
   /** Its default in the `dev` profile, where that differs. */
   readonly devDefault?: unknown;
+  /** Its default on a broker with logins, where that differs. It ranks below the profile's. */
+  readonly loginDefault?: unknown;
   /** Whether `devDefault` accepts requests that the other default refuses. */
   readonly isRelaxedInDev?: boolean;
   /** Its default in strict mode, where that differs. It ranks above the profile's. */
@@ -53,6 +55,11 @@ export function setting<S extends v.GenericSchema, const Fallback extends v.Infe
 /** A setting whose default differs in the `dev` profile. */
 export function inDev<S extends v.GenericSchema>(field: S, devDefault: NoInfer<v.InferOutput<S>>) {
   return v.pipe(field, v.metadata({ devDefault } satisfies SettingNotes));
+}
+
+/** A setting whose default differs on a broker with logins. */
+export function withLogins<S extends v.GenericSchema>(field: S, loginDefault: NoInfer<v.InferOutput<S>>) {
+  return v.pipe(field, v.metadata({ loginDefault } satisfies SettingNotes));
 }
 
 /** Like `inDev`, for a default that accepts more. The code that accepts such a request must call `RelaxedSettings.warn`. */

@@ -11,6 +11,7 @@ Each entry gives a setting's environment variable and its key in the configurati
 - Port 0 lets the operating system choose a free port. The \`ready\` log line shows which.
 - Byte counts accept a unit, in powers of 1024: \`64KiB\`, \`2M\`, \`1GB\`.
 - A connector is off unless it is enabled. \`polymq serve --all\` enables all that are not explicitly disabled.
+- "With logins" gives the default of a broker that has [users, a token key or an identity provider](logins.md), where it differs.
 - "In \`dev\`" gives the default of the [dev profile](dev.md) where it differs.
 - "In strict mode" gives the default in [strict mode](strict-mode.md), with the points that cause it. It wins over that of the profile.
 `;
@@ -39,10 +40,11 @@ export function configurationPage(settings: readonly Setting[]): string {
 
 function entry(setting: Setting): string {
   const shown = (text: string): string => (text === '' ? 'empty' : `\`${text}\``);
-  const { devDefault, strictDefault, strictPoints, devVariable } = setting;
+  const { loginDefault, devDefault, strictDefault, strictPoints, devVariable } = setting;
   const usual = textOfDefault(setting);
   const facts = [
     ...(usual === '' || usual === 'false' ? [] : [`Default: \`${usual}\`.`]),
+    ...(loginDefault === undefined ? [] : [`With logins: ${shown(textOfDefault(setting, loginDefault))}.`]),
     ...(devDefault === undefined ? [] : [`In \`dev\`: ${shown(textOfDefault(setting, devDefault))}.`]),
     ...(strictDefault === undefined
       ? []

@@ -9,6 +9,7 @@ import {
   setting,
   switchSetting,
   wholeSetting,
+  withLogins,
 } from '../../input/schemas/settings.js';
 import { filledText, oneOf, structure } from '../../input/schemas/shapes.js';
 
@@ -19,23 +20,20 @@ export const profileSetting = setting(
   { environment: 'POLYMQ_PROFILE' },
 );
 
-export const hostSetting = devVariable(
-  inDev(
-    setting(
-      filledText,
-      '0.0.0.0',
-      'Network address that all listeners bind to. `0.0.0.0` accepts connections from other machines. `localhost` does ' +
-        'not: it stands for both `127.0.0.1` and `::1`.',
-      {
-        // Shells and containers set HOST for themselves, and to the native server it is the node's name.
-        environment: 'POLYMQ_HOST',
-      },
-    ),
-    'localhost',
-  ),
-  // The container image sets it. POLYMQ_HOST would override the configuration file of `serve` too.
-  { name: 'POLYMQ_DEV_HOST' },
+const host = setting(
+  filledText,
+  'localhost',
+  'Network address that all listeners bind to. `localhost` stands for both `127.0.0.1` and `::1`, and `0.0.0.0` accepts connections from ' +
+    'other machines. Any address but a loopback one needs logins, required client certificates or `AUTHENTICATION_ENABLE=false`. ' +
+    'In the container images, the default is `0.0.0.0`.',
+  // Shells and containers set HOST for themselves, and to the native server it is the node's name.
+  { environment: 'POLYMQ_HOST' },
 );
+
+// The container image sets POLYMQ_DEV_HOST and POLYMQ_SERVE_HOST, because POLYMQ_HOST would override the configuration file.
+export const hostSetting = devVariable(inDev(withLogins(host, '0.0.0.0'), 'localhost'), {
+  name: 'POLYMQ_DEV_HOST',
+});
 
 export const storeSettings = v.object({
   path: setting(

@@ -8,6 +8,8 @@ import {
   textSetting,
   wholeSetting,
   listSetting,
+  inDev,
+  withLogins,
 } from '../../input/schemas/settings.js';
 import { filledText } from '../../input/schemas/shapes.js';
 import { declaredUser, secretProblem } from './users.js';
@@ -60,8 +62,11 @@ export const securitySettings = v.object({
   autoReload: seconds(
     'Seconds between checks of the certificate, token key and configuration files for changes. 0 reloads them only on SIGHUP.',
   ),
-  auditLog: switchSetting(
-    "Also write the audit log to the broker's log, as lines with the message `audit` at the level `info`.",
+  auditLog: withLogins(
+    switchSetting(
+      "Also write the audit log to the broker's log, as lines with the message `audit` at the level `info`.",
+    ),
+    true,
   ),
   browserAllowedOrigins: setting(
     writtenAs(
@@ -83,8 +88,16 @@ export const securitySettings = v.object({
 
 /** Settings of who clients are: `AUTHENTICATION_…`. */
 export const authenticationSettings = v.object({
-  enable: switchSetting(
-    'Require a login on every port: as a user, with a token (JWT) or with a client certificate.',
+  // It has no value unless something has decided, because only an explicit `false` opens the broker to other machines.
+  enable: inDev(
+    v.pipe(
+      v.optional(v.boolean()),
+      v.description(
+        'Require a login on every port: as a user, with a token (JWT) or with a client certificate. Users, a token key or an identity ' +
+          'provider turn it on. Set it to `false` to let other machines in without a login.',
+      ),
+    ),
+    false,
   ),
   users: listSetting(
     declaredUser,
@@ -92,7 +105,10 @@ export const authenticationSettings = v.object({
       'With at least one, rights are enforced and `polymq users` can add more. See docs/security.md.',
     { secret: true, declarations: true },
   ),
-  metrics: switchSetting('Require a login for `/metrics`, and the right to read `polymq.metrics`.'),
+  metrics: withLogins(
+    switchSetting('Require a login for `/metrics`, and the right to read `polymq.metrics`.'),
+    true,
+  ),
   jwtAudience: textSetting(
     '',
     'Refuse tokens whose `aud` claim lacks this value. Separate alternatives with commas.',
@@ -138,8 +154,8 @@ export const authenticationSettings = v.object({
   jwtConfig: v.object({
     key: textSetting(
       '',
-      'Key that verifies tokens: the shared secret for the HS algorithms, or a public key or certificate in PEM format ' +
-        'for RS and ES.',
+      'Key that verifies tokens: a shared secret of at least 32 bytes for the HS algorithms, or a public key or certificate in ' +
+        'PEM format for RS and ES.',
       { secret: true },
     ),
     filePath: textSetting(
@@ -157,7 +173,9 @@ export const authenticationSettings = v.object({
 
 /** Settings of what clients may do: `AUTHORIZATION_…`. */
 export const authorizationSettings = v.object({
-  enable: switchSetting('Allow clients only the operations that a rule of the access policy permits.'),
+  enable: switchSetting(
+    'Allow clients only the operations that a rule of the access policy permits. A policy turns it on.',
+  ),
   isolateUsers: switchSetting(
     'Require a right for what is otherwise open to every user or to the first one who asks, such as an MQTT client id or ending an SNS ' +
       'subscription. See docs/access-rules.md#isolate-users.',
@@ -181,20 +199,35 @@ export function authenticationProblems({
   metrics,
   jwtConfig,
   jwtAudience,
+  jwtIssuer,
   oidc,
 }: AuthenticationConfig): string[] {
   const problems: string[] = [];
   const hasProvider = oidc.issuer !== '';
-  const needing = { USERS: users.length > 0, METRICS: metrics, OIDC_ISSUER: hasProvider };
-  for (const [name, isSet] of Object.entries(needing))
-    if (isSet && !enable)
+  const logins = {
+    USERS: users.length > 0,
+    JWT_CONFIG_KEY: jwtConfig.key !== '',
+    JWT_CONFIG_FILE_PATH: jwtConfig.filePath !== '',
+    OIDC_ISSUER: hasProvider,
+  };
+  const hasLogins = Object.values(logins).includes(true);
+  for (const [name, isSet] of Object.entries(logins))
+    if (isSet && enable !== true)
       problems.push(
-        `AUTHENTICATION_${name}: is set, but every port would stay open. Set AUTHENTICATION_ENABLE=true`,
+        `AUTHENTICATION_${name}: is set, but AUTHENTICATION_ENABLE=false would leave every port open. Remove one of the two`,
       );
-  if (enable && jwtConfig.key + jwtConfig.filePath === '' && users.length === 0 && !hasProvider)
-    problems.push(
-      'AUTHENTICATION_JWT_CONFIG_KEY: authentication is enabled, but there is no key to verify tokens with. Set this or AUTHENTICATION_JWT_CONFIG_FILE_PATH, or declare users with `polymq secure`',
-    );
+  const needing = {
+    ENABLE: enable === true,
+    METRICS: metrics && enable !== true,
+    JWT_AUDIENCE: jwtAudience !== '',
+    JWT_ISSUER: jwtIssuer !== '',
+  };
+  for (const [name, isSet] of Object.entries(needing))
+    if (isSet && !hasLogins)
+      problems.push(
+        `AUTHENTICATION_${name}: is set, but there is nothing to check a login with. Declare users with \`polymq secure\`, or set ` +
+          'AUTHENTICATION_JWT_CONFIG_KEY, AUTHENTICATION_JWT_CONFIG_FILE_PATH or AUTHENTICATION_OIDC_ISSUER',
+      );
   if (new Set(users.map(({ name }) => name)).size < users.length)
     problems.push(
       'AUTHENTICATION_USERS: two users have the same name. For a second password, use previousPassword',

@@ -37,6 +37,8 @@ export interface Setting {
   /** The default in the `dev` profile, or undefined if it equals `defaultValue`. */
   readonly devDefault: unknown;
   readonly isRelaxedInDev: boolean;
+  /** The default on a broker with logins, or undefined if it equals `defaultValue`. */
+  readonly loginDefault: unknown;
   /** The default in strict mode, or undefined if strict mode leaves the setting alone. */
   readonly strictDefault: unknown;
   readonly strictPoints: readonly string[];
@@ -130,6 +132,7 @@ function settingOf(field: v.GenericSchema, path: Path, { also, mistaken, product
     defaultValue: 'value' in fallback ? fallback.value : undefined,
     devDefault: notes.devDefault,
     isRelaxedInDev: notes.isRelaxedInDev === true,
+    loginDefault: notes.loginDefault,
     strictDefault: notes.strictDefault,
     strictPoints: notes.strictPoints ?? [],
     presets: notes.presets,

@@ -1,3 +1,4 @@
+import { isIP } from 'node:net';
 import type { Log } from '../../base/log.js';
 import { isLoopbackHost } from '../../transport/net/loopback.js';
 import type { AuthenticationConfig, AuthorizationConfig, SecurityConfig } from '../config/security.js';
@@ -8,22 +9,35 @@ interface ExposureConfig {
   readonly authentication: AuthenticationConfig;
 }
 
-/** Whether every port needs a login or a client certificate. */
-export function isFullyGuarded({ security, authentication }: ExposureConfig): boolean {
-  const hasAuthority = security.caFilename !== '' || security.caData !== '';
-  return (
-    authentication.enable || (hasAuthority && security.clientCert === 'required' && !security.allowPlain)
-  );
+/** Whether no connection gets past the TLS handshake without a certificate of the configured authority. */
+export function requiresClientCertificates({
+  caFilename,
+  caData,
+  clientCert,
+  allowPlain,
+}: Pick<SecurityConfig, 'caFilename' | 'caData' | 'clientCert' | 'allowPlain'>): boolean {
+  return caFilename + caData !== '' && clientCert === 'required' && !allowPlain;
 }
 
-/** Warns when other machines can reach the broker and need neither a token nor a client certificate. */
-export function warnIfExposed(config: ExposureConfig, log: Log): void {
-  const { host } = config;
-  if (isFullyGuarded(config) || isLoopbackHost(host)) return;
-  log.warn(
-    `Polymq listens on ${host} without authentication: anyone who can reach its ports can read and delete all messages. ` +
-      'Set AUTHENTICATION_ENABLE=true, or set POLYMQ_HOST=127.0.0.1 to accept only local clients',
-  );
+/** Whether every port needs a login or a client certificate. A protocol's own list of users guards only that protocol's ports. */
+export function isFullyGuarded({ security, authentication }: ExposureConfig): boolean {
+  return authentication.enable === true || requiresClientCertificates(security);
+}
+
+/** Whether only this machine reaches a listener on this host. Another name than `localhost` can resolve to any address. */
+export function bindsLoopback(host: string): boolean {
+  return host === 'localhost' || (isIP(host) !== 0 && isLoopbackHost(host));
+}
+
+/** Refuses to let other machines in without a login, unless `AUTHENTICATION_ENABLE=false` or the profile has chosen that. */
+export function exposureProblems(config: ExposureConfig): readonly string[] {
+  const { host, authentication } = config;
+  if (isFullyGuarded(config) || bindsLoopback(host) || authentication.enable === false) return [];
+  return [
+    `POLYMQ_HOST: Polymq would listen on ${host} without a login on every port, so anyone who can reach it could read and delete all messages. ` +
+      'Create logins with `polymq secure`, or set AUTHENTICATION_ENABLE=false to stay open on a network that you trust, ' +
+      'or run `polymq dev` for development and tests. See docs/security.md',
+  ];
 }
 
 /** Warns of each setting that `polymq secure` writes to keep users apart, and that a broker with users lacks. */

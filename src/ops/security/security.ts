@@ -91,15 +91,13 @@ interface Loaded {
 export async function openSecurity(parts: SecurityParts): Promise<Security> {
   const { authentication, authorization, quotas } = parts.config;
   const { clock, log, lists = NO_LISTS } = parts;
-  const { enable, jwtConfig, oidc, users } = authentication;
+  const { jwtConfig, oidc, users } = authentication;
   warnOfSharedAccess(parts.config, log);
   if (users.length > 0) requirePlainNames(lists.listed.keys());
   const provider =
     oidc.issuer === '' ? undefined : new (await import('./oidc.js')).OidcProvider(authentication, clock, log);
   const tokens =
-    enable && jwtConfig.key + jwtConfig.filePath + oidc.issuer !== ''
-      ? await import('./token-verifier.js')
-      : undefined;
+    jwtConfig.key + jwtConfig.filePath + oidc.issuer !== '' ? await import('./token-verifier.js') : undefined;
   const directory =
     users.length > 0 ? new (await import('./users/directory.js')).Directory(users, clock) : undefined;
   const isLocalName = (name: string): boolean => {
@@ -205,9 +203,10 @@ export class Security {
       (name) => users?.has(name) === true || lists.has(name),
     );
     this.#attempts = attempts;
-    this.identity = config.authentication.enable
-      ? { ...this.#requiredLogin(config.authentication, verifier), users, attempts, quotas }
-      : { ...NO_IDENTITY, attempts, quotas, sharedPort: lists.sharedPort };
+    this.identity =
+      config.authentication.enable === true
+        ? { ...this.#requiredLogin(config.authentication, verifier), users, attempts, quotas }
+        : { ...NO_IDENTITY, attempts, quotas, sharedPort: lists.sharedPort };
     if (verifier !== undefined)
       this.#parts.push({ name: 'token key', everySeconds: autoReload, refresh: () => verifier.refresh() });
     if (this.#readPolicy !== undefined) {

@@ -6,6 +6,8 @@ import { describeError } from '../../core/errors.js';
 
 const KEY_SETTING = 'AUTHENTICATION_JWT_CONFIG_KEY';
 const FILE_SETTING = 'AUTHENTICATION_JWT_CONFIG_FILE_PATH';
+/** The size of SHA-256's output, which RFC 7518, section 3.2, requires of a key for HS256. */
+const SECRET_BYTES_MIN = 32;
 
 /**
  * The keys that verify tokens: one, unless a secret file is not UTF-8 text (see `readSharedSecretFile`).
@@ -17,11 +19,13 @@ export function readTokenKeys({
   signatureType,
 }: AuthenticationConfig['jwtConfig']): readonly KeyObject[] {
   if (signatureType.startsWith('HS')) {
-    if (key === '')
-      return readSharedSecretFile(FILE_SETTING, filePath).map((secret) => createSecretKey(secret));
-    if (key.trim() === '')
-      throw new Error(`${KEY_SETTING}: the secret is empty. Set it to the secret that signs the tokens`);
-    return [createSecretKey(Buffer.from(key.trim()))];
+    const secrets = key === '' ? readSharedSecretFile(FILE_SETTING, filePath) : [Buffer.from(key.trim())];
+    if (secrets.some((secret) => secret.length < SECRET_BYTES_MIN))
+      throw new Error(
+        `${key === '' ? FILE_SETTING : KEY_SETTING}: the secret has fewer than ${SECRET_BYTES_MIN} bytes, so anyone who sees a token could ` +
+          'guess it and sign others. Create one with `openssl rand -hex 32`, and sign the tokens with that',
+      );
+    return secrets.map((secret) => createSecretKey(secret));
   }
   const place = { dataSetting: KEY_SETTING, data: key, fileSetting: FILE_SETTING, file: filePath };
   const advice = `${signatureType} (AUTHENTICATION_JWT_CONFIG_SIGNATURE_TYPE) needs a public key or a certificate in PEM format`;

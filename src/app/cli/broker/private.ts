@@ -2,7 +2,6 @@ import type { Command } from 'commander';
 import { SystemIds } from '../../../base/ids.js';
 import type { Log } from '../../../base/log.js';
 import { createLog } from '../../../ops/logging.js';
-import { warnIfExposed } from '../../../ops/security/exposure.js';
 import { keepOpenNotice, keepOpenSeconds } from '../../dev/keep-open.js';
 import { connectionDetails } from '../../dev/private-broker.js';
 import { startOnStandardPorts } from '../../dev/standard-ports.js';
@@ -61,7 +60,6 @@ export async function createPrivateBroker(
   const log = createLog(config.log, { write: unescaped.error, terminal: interactive });
   crashOnBugs(log);
   for (const warning of warnings) log.warn(warning);
-  warnIfExposed(config, log);
   releaseMemoryAfterBursts(clock);
   collectNearLimit(clock);
   // Whoever asks for a more detailed log gets all of it.

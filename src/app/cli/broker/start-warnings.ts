@@ -1,5 +1,4 @@
 import type { Log } from '../../../base/log.js';
-import { warnIfExposed } from '../../../ops/security/exposure.js';
 import { DESCRIPTORS, enabledConnectors } from '../../serving/connectors.js';
 import { SETTINGS, type Config } from '../../settings.js';
 
@@ -12,6 +11,5 @@ const NO_CONNECTOR =
 
 /** What `serve` says before it starts the broker, and `config` before it rehearses that. */
 export function warnBeforeStart(config: Config, log: Log): void {
-  warnIfExposed(config, log);
   if (enabledConnectors(config).length === 0) log.warn(NO_CONNECTOR);
 }

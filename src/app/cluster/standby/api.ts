@@ -79,7 +79,7 @@ export class StandbyApi {
       const [, query = ''] = request.url.split('?');
       const isFresh = query === 'fresh=true';
       // Only the leader can authenticate clients and look up a channel.
-      if (config.authentication.enable || (query !== '' && !isFresh)) {
+      if (config.authentication.enable === true || (query !== '' && !isFresh)) {
         this.#forward(request.raw, reply.hijack().raw);
         return undefined;
       }

@@ -5,6 +5,7 @@ import type { Environment } from '../../../input/files/variables.js';
 import { loadConfig } from '../../../ops/config/load.js';
 import { readValue } from '../../../ops/config/read-value.js';
 import { environmentSource, valuesSource, type Source } from '../../../ops/config/source.js';
+import { withImpliedDefaults } from '../../implied-defaults.js';
 import { SETTINGS, settingsSchema, type Config } from '../../settings.js';
 import { ADDRESS_SETTINGS } from '../addresses.js';
 import { isKubemqVariable, OWN_NAMES, readKubemqAliases, unsupportedVariables } from '../read-variables.js';
@@ -49,7 +50,7 @@ export function convertVariables(all: readonly Variable[]): Conversion {
             isOpen: GUARDING_NAME.test(name) || /_(ENABLE|ORIGINS)$/.test(name),
           },
     ),
-    ...leftOutOf(variables, loadConfig(settingsSchema, sources).config),
+    ...leftOutOf(variables, loadConfig(settingsSchema, withImpliedDefaults(sources, [])).config),
   ];
   const unguarded = leftOut.filter(({ isOpen }) => isOpen);
   if (unguarded.length > 0)
