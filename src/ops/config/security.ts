@@ -137,6 +137,7 @@ export const authenticationSettings = v.object({
     ),
     separateUsers: switchSetting(
       "Refuse a provider's token that has the name of a user with a secret, such as `admin`, or a name in a protocol's own list.",
+      true,
     ),
     clientId: textSetting(
       '',
@@ -176,9 +177,13 @@ export const authorizationSettings = v.object({
   enable: switchSetting(
     'Allow clients only the operations that a rule of the access policy permits. A policy turns it on.',
   ),
-  isolateUsers: switchSetting(
-    'Require a right for what is otherwise open to every user or to the first one who asks, such as an MQTT client id or ending an SNS ' +
-      'subscription. See docs/access-rules.md#isolate-users.',
+  // It has no value unless one is given, because an explicit `true` says that users have never shared a group without a right.
+  isolateUsers: v.pipe(
+    v.optional(v.boolean()),
+    v.description(
+      'Require a right for what would otherwise be open to every user or to the first one who asks, such as a group, an MQTT client id or ' +
+        'ending an SNS subscription. It is on when every port needs a login or a client certificate. See docs/access-rules.md#isolate-users.',
+    ),
   ),
   policyData: textSetting('', 'The access policy as a JSON array of rules. See docs/access-rules.md.'),
   filePath: textSetting(

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import type { Log } from '../../base/log.js';
+import type { Isolation } from '../../core/access/gatekeeper.js';
 import { isLoopbackHost } from '../../transport/net/loopback.js';
 import type { AuthenticationConfig, AuthorizationConfig, SecurityConfig } from '../config/security.js';
 
@@ -40,21 +40,14 @@ export function exposureProblems(config: ExposureConfig): readonly string[] {
   ];
 }
 
-/** Warns of each setting that `polymq secure` writes to keep users apart, and that a broker with users lacks. */
-export function warnOfSharedAccess(
-  config: { readonly authentication: AuthenticationConfig; readonly authorization: AuthorizationConfig },
-  log: Log,
-): void {
-  const { users, oidc } = config.authentication;
-  if (users.length === 0) return;
-  if (!config.authorization.isolateUsers)
-    log.warn(
-      "Users can take each other's client ids, end each other's subscriptions, and copy each other's records through a share group that they manage. " +
-        'Set AUTHORIZATION_ISOLATE_USERS=true; see docs/access-rules.md#isolate-users',
-    );
-  if (oidc.issuer !== '' && !oidc.separateUsers)
-    log.warn(
-      "A client of the identity provider that is named like a local user, such as admin, gets that user's rights. " +
-        'Set AUTHENTICATION_OIDC_SEPARATE_USERS=true',
-    );
+/** Users are isolated by default when no client can choose its name. Where clients can, each worker of one team may have another name. */
+export function isolationOf({
+  security,
+  authentication,
+  authorization: { isolateUsers },
+}: Omit<ExposureConfig, 'host'> & { readonly authorization: AuthorizationConfig }): Isolation {
+  if (isolateUsers !== undefined) return isolateUsers ? 'chosen' : 'off';
+  const hasCheckedNames =
+    authentication.enable === true || (requiresClientCertificates(security) && security.certIdentity);
+  return hasCheckedNames ? 'by-default' : 'off';
 }

@@ -32,7 +32,7 @@ import type { RegistryEntry } from '../../core/registry/types.js';
 import { Attempts } from './attempts.js';
 import { RecentRefusals, type Refusal } from './recent-refusals.js';
 import { AuditLog } from './audit.js';
-import { warnOfSharedAccess } from './exposure.js';
+import { isolationOf } from './exposure.js';
 import { requirePlainNames } from './groups.js';
 import type { OidcProvider } from './oidc.js';
 import { joinTokens } from './tokens.js';
@@ -92,7 +92,6 @@ export async function openSecurity(parts: SecurityParts): Promise<Security> {
   const { authentication, authorization, quotas } = parts.config;
   const { clock, log, lists = NO_LISTS } = parts;
   const { jwtConfig, oidc, users } = authentication;
-  warnOfSharedAccess(parts.config, log);
   if (users.length > 0) requirePlainNames(lists.listed.keys());
   const provider =
     oidc.issuer === '' ? undefined : new (await import('./oidc.js')).OidcProvider(authentication, clock, log);
@@ -169,6 +168,7 @@ export class Security {
   readonly #readPolicy: Loaded['readPolicy'];
   readonly #stores: Loaded['stores'];
   readonly #separatesUsers: boolean;
+  readonly #isolation: Isolation;
   #tokensRefused = 0;
   #policyText: string | undefined;
   #policy: AccessPolicy | undefined;
@@ -179,6 +179,7 @@ export class Security {
     const { users, verifier, quotas } = loaded;
     this.#quotas = quotas;
     this.#separatesUsers = loaded.provider !== undefined && config.authentication.oidc.separateUsers;
+    this.#isolation = isolationOf(config);
     this.#stores = loaded.stores;
     this.#verifier = verifier;
     this.users = users;
@@ -275,10 +276,6 @@ export class Security {
         return resource === undefined ? 0 : rules.denied(user, origin, resource);
       });
     return this.#gate;
-  }
-
-  get #isolation(): Isolation {
-    return this.#authorization.isolateUsers ? 'chosen' : 'off';
   }
 
   /** Gives each user its own groups for good, unless users may have shared groups in this store without a right. Call it before any client connects. */

@@ -167,7 +167,7 @@ export class TokenVerifier implements Identity {
       const name = payload[(provider?.config ?? this.#config).claim];
       if (typeof name !== 'string' || name === '' || !isPlainName(name)) return undefined;
       const groupsClaim = provider?.config.groupsClaim ?? '';
-      if (groupsClaim !== '' && isGroupName(name)) return undefined;
+      if (provider !== undefined && isGroupName(name)) return undefined;
       const principal = principalOf(name, groupsClaim === '' ? [] : groupsInClaim(payload, groupsClaim));
       return { principal, isFromProvider: provider !== undefined, expiresAt: expiryOf(payload.exp) };
     } catch (error) {
