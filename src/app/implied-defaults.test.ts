@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { temporaryFolder } from '../../test/support/harness/folder.js';
+import { isolationOf } from '../ops/security/exposure.js';
 import { SECURED_SETTINGS } from './cli/security/secured-setup.js';
 import { configFrom, readConfig, type ConfigOverrides } from './read-config.js';
 import { DESCRIPTORS, valueAt } from './serving/connectors.js';
@@ -93,7 +94,8 @@ describe.each(Object.entries(LOGINS))('AUTHENTICATION_%s', (name, authentication
     const config = configFrom({ authentication });
     const ofProtocols = DESCRIPTORS.flatMap(({ recommended = {} }) => Object.keys(recommended));
     const guards = Object.entries(SECURED_SETTINGS).filter(([key]) => !ofProtocols.includes(key));
-    expect(guards.map(([key]) => [key, valueAt(config, key.split('.'))])).toEqual(guards);
+    const inForce = { ...config, authorization: { isolateUsers: isolationOf(config) !== 'off' } };
+    expect(guards.map(([key]) => [key, valueAt(inForce, key.split('.'))])).toEqual(guards);
     expect(config.host).toBe('0.0.0.0');
   });
 
@@ -128,4 +130,17 @@ describe.each(Object.entries(POLICIES))('AUTHORIZATION_%s', (name, authorization
       `AUTHORIZATION_${name}: is set, but AUTHORIZATION_ENABLE=false`,
     );
   });
+});
+
+it.each<[string, ConfigOverrides, string]>([
+  ['an open broker', {}, 'off'],
+  ['`dev`', { profile: 'dev' }, 'off'],
+  ['a policy over names that clients choose', { authorization: { policyData: '[]' } }, 'off'],
+  ['required certificates', { security: mutualTls }, 'by-default'],
+  ['certificates that name nobody', { security: { ...mutualTls, certIdentity: false } }, 'off'],
+  ['optional certificates', { security: { ...mutualTls, clientCert: 'optional' } }, 'off'],
+  ['users and `false`', { authentication: LOGINS['USERS']!, authorization: { isolateUsers: false } }, 'off'],
+  ['users and `true`', { authentication: LOGINS['USERS']!, authorization: { isolateUsers: true } }, 'chosen'],
+])('the isolation of users with %s', (_name, overrides, isolation) => {
+  expect(isolationOf(configFrom(overrides))).toBe(isolation);
 });

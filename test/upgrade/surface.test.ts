@@ -9,6 +9,9 @@ const CHANGED_ON_PURPOSE = [
   // Without logins, the broker listens on loopback, and only an explicit `false` allows another address.
   'setting host = "0.0.0.0"',
   'setting authentication.enable = false',
+  // Both are on by default when clients log in.
+  'setting authentication.oidc.separateUsers = false',
+  'setting authorization.isolateUsers = false',
   // The default is now `auto`: like `*`, except that a public page cannot call a loopback address.
   'setting rest.corsAllowOrigins = "*"',
   // Raised, so that a home automation client can subscribe to each of its devices.

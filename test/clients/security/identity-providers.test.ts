@@ -60,13 +60,13 @@ async function signIn(running: RunningBroker, claims: object): Promise<string> {
 }
 
 describe("a provider's client with a local name", () => {
-  it('is that user by default', async () => {
-    const { statusWith } = await start({});
+  it('is that user only if the setting says so', async () => {
+    const { statusWith } = await start({ oidc: { separateUsers: false } });
     expect(await statusWith({ sub: 'admin' })).toBe(200);
   });
 
-  it('is refused if users are separate, from the moment that the name has a secret', async () => {
-    const { running, sign, statusOf, statusWith, users } = await start({ oidc: { separateUsers: true } });
+  it('is refused from the moment that the name has a secret', async () => {
+    const { running, sign, statusOf, statusWith, users } = await start({});
     for (const sub of ['admin', 'device']) expect(await statusWith({ sub })).toBe(401);
     expect(await statusOf(await signWithKey({ ClientID: 'admin' }))).toBe(200);
 
@@ -80,8 +80,14 @@ describe("a provider's client with a local name", () => {
     expect(await statusOf(token)).toBe(401);
   });
 
+  it("does not get a group's rights by its name, also without a claim for groups", async () => {
+    const { statusWith, users } = await start({});
+    await users('add group:ops --no-secret --admin');
+    expect(await statusWith({ sub: 'group:ops' })).toBe(401);
+  });
+
   it("gets neither the ACLs nor the rights of a user that Kafka's admin client has created", async () => {
-    const { running, sign, statusOf, users } = await start({ oidc: { separateUsers: true } });
+    const { running, sign, statusOf, users } = await start({});
     const token = await sign({});
     const admin = await wireOf(running);
     const app = await wireOf(running);
