@@ -47,11 +47,20 @@ export function createLog(config: Pick<LogConfig, 'level' | 'format'>, target: L
         log: ({ message, ...fields }) => (message === undefined ? fields : { detail: message, ...fields }),
       },
       redact: { paths: SECRET_FIELDS.flatMap((name) => [name, `*.${name}`]), censor: '********' },
-      serializers: { error: pino.stdSerializers.err },
+      serializers: { error: pino.stdSerializers.wrapErrorSerializer(withShortStack) },
     },
     destination,
   );
   return new PinoLog(logger);
+}
+
+/** The stack of an endless recursion has thousands of lines. */
+const STACK_LINES_MAX = 60;
+
+function withShortStack(error: unknown): object {
+  const { stack } = (error ?? {}) as { stack?: unknown };
+  if (typeof stack !== 'string') return error as object;
+  return Object.assign(error as object, { stack: stack.split('\n', STACK_LINES_MAX).join('\n') });
 }
 
 class PinoLog implements Log {

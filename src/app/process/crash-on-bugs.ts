@@ -1,11 +1,10 @@
 import type { Log } from '../../base/log.js';
+import { containConnectionErrors } from '../../transport/net/connection-scope.js';
 
-/** A bug must not leave a broker that answers wrongly: the store is crash-safe, so crash and say why. */
+/** A bug must not leave a broker that answers wrongly. Unless it affects only one connection, crash and say why: the store is crash-safe. */
 export function crashOnBugs(log: Log): void {
-  const crash = (what: string) => (error: unknown) => {
+  containConnectionErrors((what, error) => {
     log.error(what, { error });
     process.exit(1);
-  };
-  process.on('uncaughtException', crash('uncaught exception'));
-  process.on('unhandledRejection', crash('unhandled rejection'));
+  });
 }

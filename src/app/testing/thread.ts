@@ -2,6 +2,7 @@ import { parentPort, type MessagePort } from 'node:worker_threads';
 import { parseExactJson, stringifyExactJson } from '../../base/exact-json.js';
 import { ExpectationFailed } from '../../ops/test-api/expectation-failed.js';
 import { startHostedBroker, type HostedBroker } from './hosted-broker.js';
+import { containConnectionErrors } from '../../transport/net/connection-scope.js';
 
 export interface Call {
   readonly id: number;
@@ -18,6 +19,11 @@ export interface Answer {
 export interface Warning {
   readonly warning: string;
 }
+
+// Any other error ends the thread, whose parent reports it.
+containConnectionErrors((_, error) => {
+  throw error;
+});
 
 /** The entry of the thread that runs the test brokers. Each port that it is sent belongs to one broker. */
 parentPort?.on('message', (port: MessagePort) => {

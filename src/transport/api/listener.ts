@@ -16,6 +16,7 @@ import type { TlsSource } from '../net/tls-gate.js';
 import { inputOf } from '../net/connection-input.js';
 import { ChargedResponse } from './charged-response.js';
 import { isWebSocketHandshake, serveUpgrades } from './upgrades.js';
+import { scopeOf } from '../net/connection-scope.js';
 
 const HTTP_LIMITS = {
   headersTimeout: DEFAULT_HTTP_LIMITS.headersTimeoutMs,
@@ -42,11 +43,13 @@ export class ApiConnections {
 
   constructor(options: ApiOptions, serve: RequestListener) {
     const guard = browserGuard(options, options);
-    const guarded: RequestListener = (request, response) => {
-      if (options.finishesRequests === true) this.#responses.set(request.socket, response);
-      guard(headRequestOf(request, response));
-      if (!response.headersSent) serve(request, response);
-    };
+    // Node's server reads the socket without its events.
+    const guarded: RequestListener = (request, response) =>
+      scopeOf(request.socket).run(() => {
+        if (options.finishesRequests === true) this.#responses.set(request.socket, response);
+        guard(headRequestOf(request, response));
+        if (!response.headersSent) serve(request, response);
+      });
     const { webSocketPath } = options;
     this.#http = createServer(
       {

@@ -14,6 +14,7 @@ import type { PeerConnection } from '../net/tcp-listener.js';
 import { peerNameOf, type TlsSource } from '../net/tls-gate.js';
 import type { OversizeCall } from './context.js';
 import { inputOf } from '../net/connection-input.js';
+import { scopeOf } from '../net/connection-scope.js';
 
 /** The limits of a gRPC listener. Those of each connection are in `HTTP2_LIMITS`. */
 const GRPC_LIMITS = {
@@ -154,8 +155,8 @@ export class GrpcConnections {
   #tickLater(): void {
     this.#ticks = this.#options.clock.after(GRPC_LIMITS.tickMs, () => {
       const now = this.#options.clock.now();
-      for (const connection of this.#sockets.values()) {
-        if (connection instanceof Http2Connection) connection.tick(now);
+      for (const [socket, connection] of this.#sockets) {
+        if (connection instanceof Http2Connection) scopeOf(socket).run(() => connection.tick(now));
       }
       this.#tickLater();
     });

@@ -8,6 +8,7 @@ import { Http1Connection, type ConnectionHost } from './connection.js';
 import type { HttpExchange } from './exchange.js';
 import type { HttpLimits } from './limits.js';
 import { ResponseHeads } from './response.js';
+import { scopeOf } from '../net/connection-scope.js';
 
 export interface Http1ServerOptions {
   readonly limits: HttpLimits;
@@ -127,6 +128,6 @@ export class Http1Server implements ConnectionHost {
 
   #checkTimeouts(): void {
     const now = this.clock.now();
-    for (const connection of this.#connections) connection.sweep(now);
+    for (const connection of this.#connections) scopeOf(connection.socket).run(() => connection.sweep(now));
   }
 }

@@ -16,6 +16,7 @@ import { inputOf } from './connection-input.js';
 import type { DrainablePeer } from './consumers-first.js';
 import { LEAVING, type LeavingConnections } from './leaving-connections.js';
 import type { OutageMode } from '../../core/ports/faults.js';
+import { openScope } from './connection-scope.js';
 
 /** One client of a TCP listener: what the listener needs to drain and stop it. */
 export interface PeerConnection extends DrainablePeer {
@@ -49,7 +50,7 @@ export interface TcpListenerOptions {
   readonly guests?: readonly PortGuest[] | undefined;
   /** Sees each connection to the bound port first, behind its TLS. Returns whether it has taken the socket. */
   readonly divert?: ((socket: Socket) => boolean) | undefined;
-  /** Takes over a new socket, with Nagle's algorithm off. It must not throw. */
+  /** Takes over a new socket, with Nagle's algorithm off. It runs in the connection's scope. */
   readonly accept: (socket: Socket) => PeerConnection;
 }
 
@@ -82,7 +83,7 @@ export class TcpListener {
         ...tls,
         clock: realTime(clock),
         log,
-        admitted: (socket) => this.#routeOwn(socket),
+        admitted: (socket) => this.#inScope(socket, () => this.#routeOwn(socket)),
       });
     }
   }
@@ -118,7 +119,9 @@ export class TcpListener {
     if (this.#servers.length === 0) {
       const { host, port, extraPorts = [], keepAlive = false, log } = this.#options;
       const create = (): Server =>
-        createServer({ noDelay: true, keepAlive }, (socket) => this.#onConnection(socket));
+        createServer({ noDelay: true, keepAlive }, (socket) =>
+          this.#inScope(socket, () => this.#onConnection(socket)),
+        );
       for (const one of new Set([port, ...extraPorts]))
         this.#servers = [...this.#servers, ...(await bind(create, host, one))];
       // Without a listener, a failing accept (out of file descriptors) would end the process.
@@ -150,7 +153,7 @@ export class TcpListener {
   /** Like `admit`, but ignores `LEAVING`. */
   serve(socket: Socket): void {
     if (this.#isFull()) this.#refuse(socket);
-    else this.#route(socket);
+    else this.#inScope(socket, () => this.#route(socket));
   }
 
   /** Begins or ends an outage. The port stays bound, so that no other process can take it meanwhile. */
@@ -187,6 +190,10 @@ export class TcpListener {
     this.unbind();
     this.#gate?.stop();
     this.#shared?.stop();
+  }
+
+  #inScope(socket: Socket, begin: () => void): void {
+    openScope(socket, this.#options.log).run(begin);
   }
 
   #onConnection(socket: Socket): void {

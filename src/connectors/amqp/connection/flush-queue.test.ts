@@ -1,13 +1,17 @@
+import { PassThrough } from 'node:stream';
 import { expect, it, vi } from 'vitest';
 import { nextTurn } from '../../../base/turn.js';
 import { FlushQueue } from './flush-queue.js';
+import { silentLog } from '../../../base/log.js';
+import { openScope } from '../../../transport/net/connection-scope.js';
 
 it('flushes in order at the end of the turn, and leaves what a flush adds to the next', async () => {
   const queue = new FlushQueue();
+  const scope = openScope(new PassThrough(), silentLog);
   const flushed: string[] = [];
-  const output = (name: string) => ({ flushAsScheduled: () => void flushed.push(name) });
+  const output = (name: string) => ({ scope, flushAsScheduled: () => void flushed.push(name) });
   queue.add(output('first'));
-  queue.add({ flushAsScheduled: () => queue.add(output('later')) });
+  queue.add({ scope, flushAsScheduled: () => queue.add(output('later')) });
   queue.add(output('second'));
   await nextTurn();
   expect(flushed).toEqual(['first', 'second']);
@@ -15,18 +19,20 @@ it('flushes in order at the end of the turn, and leaves what a flush adds to the
   expect(flushed).toEqual(['first', 'second', 'later']);
 });
 
-it('flushes the others when one fails, and reports the failure', async () => {
+it('flushes the others when one fails, and closes only that connection', async () => {
   const queue = new FlushQueue();
-  const next = { flushAsScheduled: vi.fn() };
-  let report: unknown;
+  const broken = new PassThrough();
+  const healthy = new PassThrough();
+  const next = { scope: openScope(healthy, silentLog), flushAsScheduled: vi.fn() };
+  queue.add(next);
   queue.add({
+    scope: openScope(broken, silentLog),
     flushAsScheduled: () => {
-      vi.spyOn(process, 'nextTick').mockImplementationOnce((callback) => (report = callback));
       throw new Error('broken');
     },
   });
   queue.add(next);
   await nextTurn();
-  expect(next.flushAsScheduled).toHaveBeenCalledOnce();
-  expect(report).toThrow('broken');
+  expect(next.flushAsScheduled).toHaveBeenCalledTimes(2);
+  expect([broken.destroyed, healthy.destroyed]).toEqual([true, false]);
 });

@@ -1,4 +1,7 @@
+import type { Scope } from '../../../transport/net/connection-scope.js';
+
 interface Flushable {
+  readonly scope: Scope;
   flushAsScheduled(): void;
 }
 
@@ -13,15 +16,6 @@ export class FlushQueue {
   readonly #flushAll = (): void => {
     const due = this.#due;
     this.#due = [];
-    for (const output of due) {
-      try {
-        output.flushAsScheduled();
-      } catch (error) {
-        // The other connections must still get their output.
-        process.nextTick(() => {
-          throw error;
-        });
-      }
-    }
+    for (const output of due) output.scope.run(() => output.flushAsScheduled());
   };
 }

@@ -4,6 +4,7 @@ import { AMQP_LIMITS } from '../config.js';
 import { FrameWriter } from '../wire/frame-writer.js';
 import type { FlushQueue } from './flush-queue.js';
 import { writeOutput } from '../../../transport/net/socket-memory.js';
+import { scopeOf, type Scope } from '../../../transport/net/connection-scope.js';
 
 /**
  * The output side of a connection. All frames of one tick go to the socket in one write, and
@@ -11,6 +12,7 @@ import { writeOutput } from '../../../transport/net/socket-memory.js';
  */
 export class Outbound {
   readonly writer = new FrameWriter();
+  readonly scope: Scope;
   readonly #socket: Duplex;
   readonly #flushes: FlushQueue;
   /** Set after connection.close, which no other frame may follow. */
@@ -21,6 +23,7 @@ export class Outbound {
 
   constructor(socket: Duplex, flushes: FlushQueue) {
     this.#flushes = flushes;
+    this.scope = scopeOf(socket);
     this.#socket = socket;
     socket.on('drain', () => this.#giveCredit());
   }

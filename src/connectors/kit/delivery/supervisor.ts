@@ -7,6 +7,7 @@ import { RECOVERY_MS } from './delivery-loop.js';
 import { RunAsUserWatch, NEVER_PAUSED, type RightsSource } from './run-as-user.js';
 import { PlaceWatch } from './place-watch.js';
 import type { Worker, WorkerKind } from './worker-kind.js';
+import { outsideConnections } from '../../../transport/net/connection-scope.js';
 
 export interface SupervisorParts {
   readonly broker: Pick<BrokerView, 'registry' | 'resolve'>;
@@ -191,7 +192,7 @@ export class Supervisor<Definition, Running extends Worker<Definition> = Worker<
       });
     let worker: Running | undefined;
     try {
-      worker = kind.start(definition, runAsUser ?? NEVER_PAUSED);
+      worker = outsideConnections(() => kind.start(definition, runAsUser ?? NEVER_PAUSED));
     } catch (error) {
       this.#retryLater(key, error);
     }

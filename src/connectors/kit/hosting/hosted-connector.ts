@@ -20,6 +20,7 @@ import type { HostedProtocol, OpenSession, ProtocolServer, SessionContext } from
 import { Ports, type PortsPlan } from './ports.js';
 import type { ReaderSample } from '../resources/reader-samples.js';
 import type { Captures } from '../resources/captures.js';
+import { outsideConnections } from '../../../transport/net/connection-scope.js';
 
 export interface HostedParts extends PortsPlan {
   readonly name: string;
@@ -49,7 +50,7 @@ class Step<T> {
   result: Promise<T> | undefined;
 
   run(work: () => Promise<T>): Promise<T> {
-    return (this.result ??= work().catch((error: unknown) => {
+    return (this.result ??= outsideConnections(work).catch((error: unknown) => {
       this.result = undefined;
       throw error;
     }));

@@ -3,6 +3,7 @@ import { holderOf, type Holder } from '../../../base/memory/holder.js';
 import { NO_OUTPUT } from '../../../base/memory/output-progress.js';
 import type { Traffic } from '../counters.js';
 import { writeOutput } from '../../../transport/net/socket-memory.js';
+import { scopeOf, type Scope } from '../../../transport/net/connection-scope.js';
 
 /** Packets are written when this many bytes have come together, and otherwise at the end of the event loop's turn. */
 const BATCH_BYTES = 64 * 1024;
@@ -14,11 +15,12 @@ let due: Output[] = [];
 function flushAll(): void {
   const outputs = due;
   due = [];
-  for (const output of outputs) output.flush();
+  for (const output of outputs) output.scope.run(() => output.flush());
 }
 
 /** Joins the packets for one client into few writes. */
 export class Output {
+  readonly scope: Scope;
   readonly #stream: Duplex;
   readonly #bytesMax: number;
   readonly #memory: Holder;
@@ -33,6 +35,7 @@ export class Output {
 
   constructor(stream: Duplex, bytesMax: number, traffic: Traffic) {
     this.#traffic = traffic;
+    this.scope = scopeOf(stream);
     this.#stream = stream;
     this.#bytesMax = bytesMax;
     this.#memory = holderOf(stream);
