@@ -14,6 +14,7 @@ import { hasTls } from '../ops/security/tls-settings.js';
 import { addSettings, configOf } from './cli/options.js';
 import type { Terminal } from './cli/terminal/output.js';
 import type { Config } from './settings.js';
+import { tlsFilesProblem } from '../input/files/key-pair.js';
 
 const PROBE_PATH = '/ready/consumers';
 /** Shorter than the timeout of the image's HEALTHCHECK, so that the check reports its own reason. */
@@ -88,10 +89,13 @@ function clientCertificate(environment: Environment): { cert: string; key: strin
   if (cert === '' || key === '') throw new Error('POLYMQ_CERT and POLYMQ_KEY must be set together');
   const { POLYMQ_KEY_PASSPHRASE: text = '', POLYMQ_KEY_PASSPHRASE_FILENAME: file = '' } = environment;
   const passphrase = passphraseAt('POLYMQ_KEY_PASSPHRASE', text, file);
-  return {
+  const pair = {
     cert: readPemFile('POLYMQ_CERT', cert),
     key: decryptKey('POLYMQ_KEY', readPemFile('POLYMQ_KEY', key), passphrase),
   };
+  const problem = tlsFilesProblem(pair);
+  if (problem !== undefined) throw new Error(`POLYMQ_CERT, POLYMQ_KEY: cannot be used for TLS: ${problem}`);
+  return pair;
 }
 
 async function resultOf(request: ReturnType<typeof httpGet>): Promise<HealthResult> {

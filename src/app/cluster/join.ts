@@ -74,7 +74,7 @@ export interface JoinParts {
 export function connectAsNode({ config, id, isRetry, log }: JoinParts): Promise<NatsConnection> {
   requireNatsFiles(config.nats);
   const connect = isRetry === true ? connectAgain : connectNats;
-  return connect({ ...natsAccess(config), inOrder: config.nats.inOrder, name: `polymq ${id}`, log });
+  return connect({ ...natsAccess(config, log), inOrder: config.nats.inOrder, name: `polymq ${id}`, log });
 }
 
 /** Returns the function that adds this version's features to a heartbeat. */
@@ -186,13 +186,13 @@ function connectBus(
   beside: NatsConnection,
   { config, id, clock, log }: JoinParts,
 ): ReturnType<typeof connectSubjects> {
-  const identity = { ...natsAccess(config), name: `polymq ${id} bus` };
+  const identity = { ...natsAccess(config, log), name: `polymq ${id} bus` };
   return connectSubjects({ beside, identity, clock, log });
 }
 
 function watchOwnServer(nc: NatsConnection, coordinator: Coordinator, parts: JoinParts): OwnServer {
   const { config, id } = parts;
-  const access = natsAccess(config);
+  const access = natsAccess(config, parts.log);
   return new OwnServer({
     ...parts,
     nc,
@@ -227,7 +227,7 @@ async function requireCluster(nc: NatsConnection, config: Config): Promise<void>
 }
 
 /** The NATS connection options from the configuration. */
-function natsAccess({ nats }: Config): Omit<Parameters<typeof connectNats>[0], 'name' | 'log'> {
+function natsAccess({ nats }: Config, log: Log): Omit<Parameters<typeof connectNats>[0], 'name' | 'log'> {
   const given = (text: string): string | undefined => (text === '' ? undefined : text);
   return {
     servers: listOf(nats.url),
@@ -235,7 +235,7 @@ function natsAccess({ nats }: Config): Omit<Parameters<typeof connectNats>[0], '
     password: given(nats.password),
     token: given(nats.token),
     handshakeFirst: nats.tlsHandshakeFirst,
-    ...natsFiles(nats),
+    ...natsFiles(nats, log),
   };
 }
 

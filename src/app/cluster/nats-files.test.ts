@@ -48,7 +48,14 @@ it("follows the expiry of the NATS client's chain and of its last authority", as
   const path = join(folder.path, 'file');
   const [early, late] = await Promise.all([createAuthority(0), createAuthority(1000)]);
   const end = 3650 * 86_400_000;
-  const expiries = natsFileExpiries({ ...configFrom({}).nats, caFilename: path, certFilename: path });
+  const keyFilename = join(folder.path, 'key');
+  writeFileSync(keyFilename, late.key);
+  const expiries = natsFileExpiries({
+    ...configFrom({}).nats,
+    caFilename: path,
+    certFilename: path,
+    keyFilename,
+  });
   writeFileSync(path, late.certificate + early.certificate);
   expect(expiries()).toEqual({ 'nats-authority': end + 1000, 'nats-client': end });
   rmSync(path);

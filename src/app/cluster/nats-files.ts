@@ -1,14 +1,18 @@
+import { isDeepStrictEqual } from 'node:util';
+import { silentLog, type Log } from '../../base/log.js';
 import type { NatsFiles } from '../../cluster/nats/connection.js';
 import { decryptKey, passphraseAt } from '../../input/files/private-key.js';
 import { FileError, readCredentialFile, readPemFile } from '../../input/files/read-file.js';
 import { BrokerError } from '../../core/errors.js';
 import { expiryTimes, type Expiries } from '../../ops/security/certificate-expiry.js';
 import type { Config } from '../settings.js';
+import { tlsFilesProblem } from '../../input/files/key-pair.js';
+import type { KeyPair } from '../../cluster/nats/tls.js';
 
 type Read = (setting: string, path: string) => string;
 
 /** Readers for the NATS credential and TLS files. They run on each connect, to pick up renewed files. */
-export function natsFiles(nats: Config['nats']): NatsFiles {
+export function natsFiles(nats: Config['nats'], log: Log = silentLog): NatsFiles {
   const reader = (read: Read, setting: string, path: string): (() => string) | undefined =>
     path === '' ? undefined : () => read(setting, path);
   const ca = reader(readPemFile, 'NATS_CA_FILENAME', nats.caFilename);
@@ -16,10 +20,30 @@ export function natsFiles(nats: Config['nats']): NatsFiles {
   const passphrase = passphraseAt('NATS_KEY_PASSPHRASE', nats.keyPassphrase, nats.keyPassphraseFilename);
   const readKey: Read = (setting, path) => decryptKey(setting, readPemFile(setting, path), passphrase);
   const key = reader(readKey, 'NATS_KEY_FILENAME', nats.keyFilename);
+  const pair = cert && key && pairReader(() => ({ cert: cert(), key: key() }), log);
   return {
     credentials: reader(readCreds, 'NATS_CREDENTIALS_FILENAME', nats.credentialsFilename),
     nkeySeed: reader(readSeed, 'NATS_NKEY_FILENAME', nats.nkeyFilename),
-    tls: ca === undefined && cert === undefined ? undefined : { ca, cert, key },
+    tls: ca === undefined && cert === undefined ? undefined : { ca, pair },
+  };
+}
+
+/** Checks each new certificate and key. If a renewal leaves an unusable pair, connections go on with the last usable one. */
+function pairReader(read: () => KeyPair, log: Log): () => KeyPair {
+  let usable: KeyPair | undefined;
+  let seen: KeyPair | undefined;
+  return () => {
+    const fresh = read();
+    if (usable !== undefined && isDeepStrictEqual(fresh, seen)) return usable;
+    seen = fresh;
+    const problem = tlsFilesProblem(fresh);
+    if (problem === undefined) return (usable = fresh);
+    const error = `NATS_CERT_FILENAME, NATS_KEY_FILENAME: cannot be used for TLS: ${problem}`;
+    if (usable === undefined) throw new FileError(error);
+    log.warn('Failed to load the renewed client certificate for NATS. The previous one stays in use', {
+      error,
+    });
+    return usable;
   };
 }
 
@@ -27,7 +51,7 @@ export function natsFiles(nats: Config['nats']): NatsFiles {
 export function requireNatsFiles(nats: Config['nats']): void {
   const { credentials, nkeySeed, tls } = natsFiles(nats);
   try {
-    for (const read of [tls?.ca, tls?.cert, tls?.key, credentials, nkeySeed]) read?.();
+    for (const read of [tls?.ca, tls?.pair, credentials, nkeySeed]) read?.();
   } catch (error) {
     throw error instanceof FileError
       ? new BrokerError('precondition', error.message, { cause: error })
@@ -43,7 +67,7 @@ export function natsFileExpiries(nats: Config['nats']): () => Expiries {
   return () => {
     try {
       const ca = tls?.ca?.() ?? '';
-      const cert = tls?.cert?.() ?? '';
+      const cert = tls?.pair?.().cert ?? '';
       if (ca + cert !== parsed)
         expiries = {
           'nats-authority': Math.max(...expiryTimes(ca)),

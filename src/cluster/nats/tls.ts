@@ -6,11 +6,19 @@ import type { KnownServer } from './server-pool.js';
 export const NO_TLS =
   'the server has no TLS, so no credentials were sent. Turn on TLS in NATS, or remove tls:// from NATS_URL and unset the NATS TLS settings';
 
+/** A client certificate and its key, as PEM. */
+export interface KeyPair {
+  readonly cert: string;
+  readonly key: string;
+}
+
 export interface TlsSettings {
   /** The configured servers. One `tls://` among them requires TLS of all servers, including those that the cluster announces. */
   readonly servers?: readonly string[];
   /** Readers of PEM text. Giving any requires TLS. */
-  readonly tls?: Readonly<Record<'ca' | 'cert' | 'key', (() => string) | undefined>> | undefined;
+  readonly tls?:
+    | { readonly ca: (() => string) | undefined; readonly pair: (() => KeyPair) | undefined }
+    | undefined;
   /** Starts TLS before the server's greeting. */
   readonly handshakeFirst?: boolean;
 }
@@ -42,8 +50,7 @@ export function tlsPolicyOf({ servers = [], tls, handshakeFirst = false }: TlsSe
       const names = certificateNames(server, configuredNames);
       return {
         ca: tls?.ca?.(),
-        cert: tls?.cert?.(),
-        key: tls?.key?.(),
+        ...tls?.pair?.(),
         rejectUnauthorized: true,
         // SNI cannot carry an IP address.
         servername: names.find((name) => isIP(name) === 0) ?? '',

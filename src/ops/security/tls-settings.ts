@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto';
-import { createSecureContext } from 'node:tls';
 import { decryptKey, passphraseAt } from '../../input/files/private-key.js';
 import type { TlsCredentials, TlsSource } from '../../transport/net/tls-gate.js';
 import type { SecurityConfig } from '../config/security.js';
 import { isGiven, pemOf, settingOf, type PemPlace } from './secret-text.js';
+import { tlsFilesProblem } from '../../input/files/key-pair.js';
 
 /** Whether listeners speak TLS. */
 export function hasTls(config: SecurityConfig): boolean {
@@ -67,15 +67,14 @@ function readCredentials(config: SecurityConfig): TlsCredentials {
     key: decryptKey(settingOf(key), pemOf(key), passphrase),
     authority: isGiven(authority) ? pemOf(authority) : undefined,
   };
-  try {
-    createSecureContext({ cert: credentials.certificate, key: credentials.key, ca: credentials.authority });
-  } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
-    const settings = [certificate, key, authority].filter(isGiven).map(settingOf).join(', ');
-    const advice = 'Check that the key belongs to the certificate, and that the two are not swapped';
-    throw new Error(`${settings}: cannot be used for TLS (${why}). ${advice}`, { cause: error });
-  }
-  return credentials;
+  const problem = tlsFilesProblem({
+    cert: credentials.certificate,
+    key: credentials.key,
+    ca: credentials.authority,
+  });
+  if (problem === undefined) return credentials;
+  const settings = [certificate, key, authority].filter(isGiven).map(settingOf).join(', ');
+  throw new Error(`${settings}: cannot be used for TLS: ${problem}`);
 }
 
 function placeOf(name: string, data: string, file: string): PemPlace {

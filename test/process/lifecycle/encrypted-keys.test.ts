@@ -51,7 +51,7 @@ describe('an encrypted private key', () => {
   const natsKey = (settings: ConfigOverrides['nats']): string => {
     const { nats } = configFrom({ nats: { certFilename: files.cert, keyFilename: files.key, ...settings } });
     requireNatsFiles(nats);
-    return natsFiles(nats).tls!.key!();
+    return natsFiles(nats).tls!.pair!().key;
   };
   const isServerKey = (pem: string): boolean => createPrivateKey(pem).equals(createPrivateKey(server.key));
 

@@ -121,7 +121,7 @@ describe.skipIf(natsMissing !== undefined)('a NATS server whose certificate has 
     onTestFinished(() => void announcer.close());
     const nc = await connectNats({
       servers: [`tls://127.0.0.1:${(announcer.address() as AddressInfo).port}`],
-      tls: { ca: () => ca, cert: undefined, key: undefined },
+      tls: { ca: () => ca, pair: undefined },
       ...LOGIN,
       name: 'n',
       log: silentLog,

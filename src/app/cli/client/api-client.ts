@@ -1,7 +1,6 @@
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { text as readText } from 'node:stream/consumers';
-import { createSecureContext } from 'node:tls';
 import { Option, type Command } from 'commander';
 import * as v from 'valibot';
 import { stringifyExactJson } from '../../../base/exact-json.js';
@@ -10,6 +9,7 @@ import { decryptKey } from '../../../input/files/private-key.js';
 import { FileError, readPemFile } from '../../../input/files/read-file.js';
 import { connectionHint, plainReason, type ConnectionFailure } from './connection-hints.js';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
+import { tlsFilesProblem } from '../../../input/files/key-pair.js';
 
 /** The help does not show their values. */
 const SECRET_VARIABLES = ['POLYMQ_TOKEN', 'POLYMQ_KEY_PASSPHRASE'];
@@ -99,14 +99,11 @@ export class ApiClient {
       ...(cert === undefined ? {} : { cert: pemOf('--cert', cert) }),
       ...(key === undefined ? {} : { key: pemOf('--key', key, this.#options) }),
     };
-    try {
-      createSecureContext(this.#tls);
-    } catch (error) {
-      const why = plainReason(error as ConnectionFailure);
+    const problem = tlsFilesProblem(this.#tls);
+    if (problem !== undefined)
       throw new CommandFailure(EXIT.usage, [
-        `Cannot set up TLS with the files given in --ca, --cert and --key: ${why}`,
+        `Cannot set up TLS with the files given in --ca, --cert and --key: ${problem}`,
       ]);
-    }
   }
 
   get<S extends v.GenericSchema>(

@@ -55,7 +55,7 @@ async function connectAsSystem(folder: string): Promise<NatsConnection> {
     servers: hosts.map(natsUrlOf),
     name: 'polymq cluster remove-host',
     nkeySeed: () => readCredentialFile('the system account', join(folder, 'nats-system.nk')),
-    tls: { ca: () => readPemFile('the authority', join(folder, 'ca.pem')), cert: undefined, key: undefined },
+    tls: { ca: () => readPemFile('the authority', join(folder, 'ca.pem')), pair: undefined },
     log: silentLog,
   }).catch((error: unknown) => {
     throw notRemoved(error instanceof Error ? error.message : String(error));

@@ -1,8 +1,8 @@
 /** RabbitMQ's settings that guard a port. Each takes effect, or its port stays closed. */
-import { createSecureContext } from 'node:tls';
 import { readPemFile } from '../../../input/files/read-file.js';
 import type { ConfigEntry } from './config-files.js';
 import type { Entries } from './entries.js';
+import { tlsFilesProblem } from '../../../input/files/key-pair.js';
 
 type Given = (key: string) => string;
 
@@ -115,8 +115,8 @@ function problemOfFiles(
     const pems = Object.entries(paths).map(
       ([field, path]) => [field, readPemFile(nameOf(field), path)] as const,
     );
-    createSecureContext({ ...Object.fromEntries(pems), passphrase });
-    return undefined;
+    const problem = tlsFilesProblem({ ...Object.fromEntries(pems), passphrase });
+    return problem && `its certificate cannot be used (${problem})`;
   } catch (error) {
     return `its certificate cannot be used (${(error as Error).message})`;
   }

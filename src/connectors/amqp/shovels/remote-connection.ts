@@ -6,6 +6,7 @@ import { parseAllowList } from '../../../transport/outgoing/allow-list.js';
 import { allowedLookup } from '../../../transport/outgoing/allowed-lookup.js';
 import { SHOVEL_LIMITS } from './limits.js';
 import type { RemoteBroker } from './uri.js';
+import { tlsFilesProblem } from '../../../input/files/key-pair.js';
 
 export interface RemoteLogin {
   readonly remote: RemoteBroker;
@@ -63,11 +64,16 @@ function credentialsOf({ user, password, options }: RemoteBroker) {
 /** The files are read for each connection, so a renewed certificate is picked up. */
 async function tlsOptionsOf({ options }: RemoteBroker): Promise<ConnectionOptions> {
   const { cacertfile, certfile, keyfile = certfile, server_name_indication: servername } = options;
-  return {
+  const files = {
     ca: await readPem(cacertfile),
     cert: await readPem(certfile),
     key: await readPem(keyfile),
     passphrase: options.password,
+  };
+  const problem = tlsFilesProblem(files);
+  if (problem !== undefined) throw new Error(`the TLS files of the URI cannot be used: ${problem}`);
+  return {
+    ...files,
     rejectUnauthorized: options.verify !== 'verify_none',
     // Erlang's `disable` also skips the check of the name. Here the host's name is checked then.
     ...(servername !== undefined && servername !== 'disable' && expecting(servername)),
