@@ -1,4 +1,4 @@
-// Notices changes of the configuration's files. The declared users take effect, and everything else is reported as needing a restart.
+// Notices changes of the configuration's files. The declared users and the protocols' own lists take effect, and everything else is reported as needing a restart.
 import { isDeepStrictEqual } from 'node:util';
 import type { Log } from '../../base/log.js';
 import type { Loaded } from '../../ops/config/load.js';
@@ -30,6 +30,8 @@ export class ConfigWatch {
   readonly loaded: Loaded<Config>;
   /** The users who are in force. */
   users: readonly DeclaredUser[];
+  /** The last valid configuration, whose lists of credentials are in force. */
+  latest: Config;
   /** The keys of the settings whose changes wait for a restart. */
   restartNeeded: readonly string[] = [];
   readonly #files: ConfigFiles;
@@ -62,6 +64,7 @@ export class ConfigWatch {
   ) {
     this.loaded = loaded;
     this.users = loaded.config.authentication.users;
+    this.latest = loaded.config;
     this.#files = files;
     this.#digest = digest;
     this.#startFiles = startFiles;
@@ -71,7 +74,7 @@ export class ConfigWatch {
     return this.#files.paths.length + this.#startFiles.length > 0;
   }
 
-  /** Updates `users` and `restartNeeded`. Rejects, and keeps the users, if the configuration is invalid or `checkUsers` throws. */
+  /** Updates `users`, `latest` and `restartNeeded`. Rejects, and keeps the users, if the configuration is invalid or `checkUsers` throws. */
   check(checkUsers: (users: readonly DeclaredUser[]) => void, log: Log): Promise<void> {
     const check = this.#lastCheck.then(() => this.#readSettings(checkUsers).finally(() => this.#report(log)));
     this.#lastCheck = check.catch(() => undefined);
@@ -88,10 +91,18 @@ export class ConfigWatch {
     const takesUsers = this.users.length > 0 && users.length > 0;
     if (takesUsers) this.users = users;
     this.#digest = digest;
+    this.latest = fresh;
+    // The first and the last entry of a list decide whether its protocol asks for a login, which only a start changes.
+    const takenKeys = enabledConnectors(this.loaded.config).flatMap(({ login }) =>
+      login !== undefined && [this.loaded.config, fresh].every((one) => login.listed(one).length > 0)
+        ? login.listKeys
+        : [],
+    );
     this.#changedSettings = SETTINGS.filter(({ key, path }) =>
       key === USERS_KEY
         ? !isDeepStrictEqual(this.users, users)
-        : !isDeepStrictEqual(valueAt(this.loaded.config, path), valueAt(fresh, path)),
+        : !takenKeys.includes(key) &&
+          !isDeepStrictEqual(valueAt(this.loaded.config, path), valueAt(fresh, path)),
     ).map(({ key }) => key);
   }
 

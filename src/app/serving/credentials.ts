@@ -2,9 +2,10 @@ import { X509Certificate } from 'node:crypto';
 import type { Log } from '../../base/log.js';
 import { percentEncode } from '../../base/percent.js';
 import type { SharedPortGuard } from '../../connectors/kit/access/identity.js';
-import { plainSecret } from '../../connectors/kit/access/secrets.js';
+import { CredentialList, type ListedLogin } from '../../connectors/kit/access/credential-list.js';
 import type { Address } from '../../connectors/kit/connector.js';
 import type { RegistryView } from '../../core/registry/types.js';
+import { describeListChanges } from '../../ops/security/change-audit.js';
 import { isFullyGuarded } from '../../ops/security/exposure.js';
 import type { CredentialLists } from '../../ops/security/security.js';
 import { hasTls } from '../../ops/security/tls-settings.js';
@@ -25,8 +26,9 @@ const TRUST =
 
 /** What the enabled connectors' descriptors say about logins: their own lists, the ports that those guard, and what clients need. */
 export class ConnectorCredentials implements CredentialLists {
-  readonly listed = new Map<string, readonly string[]>();
   readonly sharedPort: SharedPortGuard;
+  /** By connector. */
+  readonly #lists = new Map<string, CredentialList>();
   readonly #config: Config;
   readonly #registry: () => RegistryView;
   readonly #addresses: readonly Address[];
@@ -40,30 +42,48 @@ export class ConnectorCredentials implements CredentialLists {
     this.#addresses = addresses;
     this.#enabled = enabledConnectors(config);
     this.checkDeclared(config.authentication.users);
-    for (const { login } of this.#enabled)
-      for (const { name } of login?.listed(config) ?? [])
-        this.listed.set(name, [...(this.listed.get(name) ?? []), ...(login?.channels ?? [])]);
     const sharing = this.#enabled.filter((one) => one.dialect !== undefined);
     this.#shared = sharing.flatMap(({ sharedListeners = [] }) =>
       sharedListeners.flatMap(({ name, on }) => [name, on]),
     );
-    const users = sharing
-      .flatMap(({ login }) => login?.listed(config) ?? [])
-      .filter(({ isLimited }) => isLimited !== true);
+    const logins = (): readonly ListedLogin[] =>
+      sharing.flatMap((one) => this.listOf(one).logins).filter(({ entry }) => entry.reach === undefined);
     this.sharedPort = {
-      users,
+      logins,
       sockets: new WeakSet(),
       isRequired: () => sharing.some((one) => this.#hasCredentials(one)),
-      accepts: (name, password) =>
-        users.some((user) => user.name === name && plainSecret(user).isPassword(password)),
+      secretOf: (name, password) =>
+        logins().find(({ entry, secret }) => entry.name === name && secret.isPassword(password))?.secret,
     };
+  }
+
+  listOf({ name, login }: Descriptor): CredentialList {
+    const list = this.#lists.get(name) ?? new CredentialList(login?.listed(this.#config) ?? []);
+    this.#lists.set(name, list);
+    return list;
+  }
+
+  /** Takes the lists of a reloaded configuration, and returns the changes for the audit log. */
+  replaceLists(config: Config): readonly string[] {
+    return this.#enabled.flatMap((one) => {
+      const list = this.listOf(one);
+      const before = list.logins.map(({ entry }) => entry);
+      const after = one.login?.listed(config) ?? [];
+      return list.replace(after) ? describeListChanges(one.name, before, after) : [];
+    });
+  }
+
+  names(): readonly string[] {
+    return [
+      ...new Set(this.#enabled.flatMap((one) => this.listOf(one).logins.map(({ entry }) => entry.name))),
+    ];
   }
 
   has(name: string): boolean {
     const isStored = ({ login }: Descriptor): boolean =>
       login?.storedKind !== undefined &&
       this.#registry().get(login.storedKind, percentEncode(name)) !== undefined;
-    return this.listed.has(name) || this.#enabled.some(isStored);
+    return this.#enabled.some((one) => this.listOf(one).secretOf(name) !== undefined || isStored(one));
   }
 
   get hasAdministrators(): boolean {
@@ -172,7 +192,7 @@ export class ConnectorCredentials implements CredentialLists {
   #hasCredentials({ login }: Descriptor): boolean {
     if (login === undefined) return false;
     return (
-      login.listed(this.#config).length > 0 ||
+      login.listed(this.#config).some(({ reach }) => reach !== 'private') ||
       (login.storedKind !== undefined && this.#registry().count(login.storedKind) > 0)
     );
   }

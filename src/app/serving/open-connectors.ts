@@ -1,5 +1,6 @@
 import { prefixFinder } from '../../connectors/kit/channel-prefixes.js';
 import { createClients } from '../../connectors/kit/access/clients.js';
+import type { CredentialList } from '../../connectors/kit/access/credential-list.js';
 import type { Connector, ConnectorContext } from '../../connectors/kit/connector.js';
 import { installHooks, type HookTargets } from '../../connectors/kit/core-hooks.js';
 import type { ApplyDeclarations } from '../../connectors/kit/declaration-steps.js';
@@ -16,7 +17,8 @@ import { HostedConnector } from '../../connectors/kit/hosting/hosted-connector.j
 
 /** What the composition root has for its connectors. */
 export type ConnectorHost = HookTargets &
-  Omit<ConnectorContext, 'ownBroker' | 'clients' | 'prefixOf'> & {
+  Omit<ConnectorContext, 'ownBroker' | 'clients' | 'prefixOf' | 'credentials'> & {
+    readonly credentialsOf: (connector: Descriptor) => CredentialList;
     readonly applyDeclarations: ApplyDeclarations;
   };
 
@@ -38,10 +40,11 @@ export async function openConnector(
   host: ConnectorHost,
 ): Promise<Connector> {
   const { name, channels, code } = descriptor;
-  const { broker, gate, applyDeclarations, ...shared } = host;
+  const { broker, gate, applyDeclarations, credentialsOf, ...shared } = host;
   const context: ConnectorContext = {
     ...shared,
     ownBroker: broker,
+    credentials: credentialsOf(descriptor),
     clients: createClients(gate, host),
     prefixOf: prefixFinder(CHANNELS, broker.registry),
     log: host.log.child({ component: name }),

@@ -32,6 +32,7 @@ import { portGuests } from './port-guests.js';
 import { keepDisabledFanOuts, openConnector } from './open-connectors.js';
 import type { InstanceParts } from '../instance.js';
 import type { Stage } from './lifecycle.js';
+import { followConfig } from '../reload/follow-config.js';
 import { VERSION } from '../version.js';
 import { ConnectorCredentials } from './credentials.js';
 import type { OwnBroker } from '../../core/own-broker.js';
@@ -183,7 +184,8 @@ export class Serving {
       name: 'security',
       start: async () => {
         const security = await this.loadSecurity();
-        this.#watchConfig(security);
+        const credentials = this.#credentials;
+        followConfig({ ...this.#parts, security, credentials, broker: () => this.#served?.broker });
         security.start();
       },
       stop: async () => {
@@ -194,22 +196,6 @@ export class Serving {
         this.#security?.stop();
       },
     };
-  }
-
-  #watchConfig(security: Security): void {
-    const { configWatch: watch, config, log } = this.#parts;
-    if (watch?.hasFiles !== true) return;
-    security.redeclareUsers(watch.users);
-    security.watch({
-      name: 'configuration',
-      everySeconds: config.security.autoReload,
-      refresh: async () => {
-        await watch.check((users) => this.#credentials.checkDeclared(users), log);
-        const hasChanged = security.redeclareUsers(watch.users);
-        if (hasChanged && this.#served !== undefined) security.warnOfHiddenUsers(this.#served.broker);
-        return hasChanged;
-      },
-    });
   }
 
   /** Loads OpenTelemetry's SDK only when there is a collector to export to. */
@@ -291,6 +277,7 @@ export class Serving {
     const { identity, tls } = this.security;
     this.security.requireUsersEnforced(this.#serves().broker.registry.list(USER_KIND));
     this.security.warnOfHiddenUsers(this.#serves().broker);
+    this.security.warnOfListedStrangers();
     const context = {
       ...this.#serves(),
       events: this.events,
@@ -308,6 +295,7 @@ export class Serving {
       nodes: this.nodes,
       applyDeclarations: this.applyDeclarations,
       bridge: this.#bridge,
+      credentialsOf: this.#credentials.listOf.bind(this.#credentials),
       identity,
       tls,
       guestsOf: (listener: string) =>

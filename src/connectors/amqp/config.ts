@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import type { ListEntry } from '../kit/access/credential-list.js';
 import { declaredBindings, declaredExchanges, declaredQueues, inlineDefinitions } from './schema.js';
 import { allowListSetting } from '../../transport/outgoing/allow-list-setting.js';
 import {
@@ -261,14 +262,22 @@ export const AMQP_LIMITS = {
   heartbeatTickMsMin: 250,
 } as const;
 
-/** Adds the initial user. As in RabbitMQ, a missing name or password defaults to `guest`. */
-export function withInitialUser(config: AmqpConfig): AmqpConfig {
-  const { initialUser, initialPassword, users } = config;
-  if (initialUser === '' && initialPassword === '') return config;
-  return {
-    ...config,
-    users: [{ name: initialUser || 'guest', password: initialPassword || 'guest' }, ...users],
-  };
+/** RabbitMQ's default user. */
+export const GUEST = 'guest';
+
+/** The users of the configuration, with the initial one first. As in RabbitMQ, its missing name or password defaults to `guest`. */
+export function listedUsers({
+  initialUser,
+  initialPassword,
+  users,
+  guestLoopbackOnly,
+}: AmqpConfig): readonly ListEntry[] {
+  // The other dialects of the port would let `guest` in from anywhere.
+  const listed = users.map((user): ListEntry =>
+    user.name === GUEST && guestLoopbackOnly ? { ...user, reach: 'limited' } : user,
+  );
+  if (initialUser === '' && initialPassword === '') return listed;
+  return [{ name: initialUser || GUEST, password: initialPassword || GUEST, reach: 'private' }, ...listed];
 }
 
 /** Ends the channel of a virtual host's delayed messages that have no queue yet. In a client's queue, a colon is refused or encoded. */

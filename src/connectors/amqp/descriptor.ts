@@ -3,7 +3,7 @@ import { HTTP_CONNECTIONS, type ConnectorDescriptor } from '../kit/descriptor.js
 import type { ProtocolDescription } from '../kit/presentation.js';
 import { replacing } from '../../input/schemas/settings.js';
 import { describeDialect } from './amqp10/descriptor.js';
-import { DELAYS_SUFFIX, amqpConfigSchema, withInitialUser } from './config.js';
+import { DELAYS_SUFFIX, amqpConfigSchema, listedUsers } from './config.js';
 import { HEADER_TYPES } from './mapping/header-types.js';
 import { stompConfigSchema, stompListeners } from './stomp/config.js';
 import { encodePattern } from '../kit/access/right-patterns.js';
@@ -132,7 +132,7 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
   dialect: ({ connectors }, version) =>
     connectors.amqp.amqp10Enable ? describeDialect(version, connectors.amqp.serverVersion) : undefined,
   clientSetup({ connectors: { amqp } }, urlOf) {
-    const [user] = withInitialUser(amqp).users;
+    const [user] = listedUsers(amqp);
     const login =
       user === undefined ? '' : `${encodeURIComponent(user.name)}:${encodeURIComponent(user.password)}@`;
     const path = amqp.initialVhost === '' ? '' : `/${encodeURIComponent(amqp.initialVhost)}`;
@@ -157,8 +157,8 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
   recommended: { 'connectors.amqp.strictNames': false },
   recommendedInCluster: { 'connectors.amqp.spreadVhosts': '*' },
   login: {
-    listed: ({ connectors }) => connectors.amqp.users,
-    channels: ['amqp', 'amqp.*'],
+    listed: ({ connectors }) => listedUsers(connectors.amqp),
+    listKeys: ['users', 'initialUser', 'initialPassword'].map((name) => `connectors.amqp.${name}`),
     storedKind: 'amqp.user',
     clientSettings({ name, password, patterns }, urlOf, { connectors }) {
       const vhost = vhostFor(patterns, connectors.amqp.defaultVhost);

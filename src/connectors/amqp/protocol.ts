@@ -1,7 +1,7 @@
 import type { HostedProtocol, OpenSession, PortContext } from '../kit/hosting/protocol.js';
 import { peerSession } from '../kit/hosting/sessions.js';
 import { AMQP10_LISTENER } from './amqp10/descriptor.js';
-import { withInitialUser, type AmqpConfig } from './config.js';
+import type { AmqpConfig } from './config.js';
 import { AmqpConnection } from './connection/connection.js';
 import type { ConnectionContext } from './connection/context.js';
 import { AmqpServer, type AmqpShared } from './server.js';
@@ -12,7 +12,7 @@ const FRAMES_BYTES = 256 * 1024;
 
 export function loadProtocol(config: AmqpConfig, stomp: StompConfig): HostedProtocol<AmqpShared> {
   return {
-    createServer: (context) => AmqpServer.create(context, withInitialUser(config), stomp.topicExchange),
+    createServer: (context) => AmqpServer.create(context, config, stomp.topicExchange),
     async sessionsOf(listener, shared, port): Promise<OpenSession> {
       const { amqp } = shared;
       if (listener.startsWith('stomp'))

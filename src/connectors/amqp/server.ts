@@ -125,7 +125,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     };
     const cluster = optional.joinCluster?.(parts);
     const topology = cluster?.topology ?? new Topology(parts);
-    const local = new LocalAccess(broker, config.users);
+    const local = new LocalAccess(broker, context.credentials);
     const { guestLoopbackOnly } = config;
     const importedUsers = new ImportedUsers({ local, identity, clients, broker, guestLoopbackOnly });
     this.#cluster = cluster;

@@ -168,7 +168,7 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
   login: {
     listed: ({ connectors }) =>
       connectors.aws.credentials.map((one) => ({ name: one.accessKeyId, password: one.secretAccessKey })),
-    channels: ['sqs.*', 'sns.*', 'eventbridge.*', 'scheduler.*'],
+    listKeys: ['connectors.aws.credentials'],
     clientSettings({ name, signingKey }, urlOf, { connectors: { aws } }) {
       const region = aws.region === NO_REGION ? 'us-east-1' : aws.region;
       return {

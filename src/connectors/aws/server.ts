@@ -91,7 +91,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
       ...services,
       functions,
       lazy,
-      authentication: new Authentication(config.credentials, clock, context.identity),
+      authentication: new Authentication(context.credentials, clock, context.identity),
       attempts: new ReceiveAttempts(),
       moveTasks: new MoveTasks(services),
       webhooks: new Webhooks({ ...background, functions }),

@@ -106,7 +106,7 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
   },
   login: {
     listed: ({ connectors }) => connectors.kafka.users,
-    channels: ['kafka.*'],
+    listKeys: ['connectors.kafka.users'],
     unguarded: ({ connectors }) =>
       listenersOf(connectors.kafka).flatMap(({ name, protocol }) =>
         protocol === 'PLAINTEXT' || protocol === 'SSL' ? name : [],

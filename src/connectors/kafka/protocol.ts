@@ -92,7 +92,7 @@ function createShared(config: KafkaConfig, context: ServerContext, coordinators:
   return {
     config,
     counters: newCounters(),
-    users: new Logins(context.identity, config.users),
+    users: new Logins(context.identity, context.credentials),
     authorizer: new Authorizer(config, context),
     quotas: context.identity.quotas,
     strict: context.strict,

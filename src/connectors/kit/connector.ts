@@ -14,6 +14,7 @@ import type { Captures } from './resources/captures.js';
 import type { PrefixFinder } from './channel-prefixes.js';
 import type { ClientConnection } from '../../transport/net/client-connection.js';
 import type { Clients } from './access/clients.js';
+import type { CredentialList } from './access/credential-list.js';
 import type { Identity } from './access/identity.js';
 import type { Lifetime } from './lifetime.js';
 import type { ConnectorResources } from './resources/resources.js';
@@ -144,6 +145,8 @@ export interface ConnectorContext {
   /** The store's free bytes, and the number below which the disk alarm begins. Undefined until the broker has started. */
   readonly storeSpace?: () => { readonly freeBytes: number; readonly minFreeBytes: number } | undefined;
   readonly identity: Identity;
+  /** The connector's own users or keys. Take them from here and not from its settings, because a reload changes them. */
+  readonly credentials: CredentialList;
   /** Absent: listeners do not use TLS. */
   readonly tls: TlsSource | undefined;
   /** The other connectors that take connections on the listener of that name.  */

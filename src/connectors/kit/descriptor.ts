@@ -15,6 +15,7 @@ import type { ImportSupport } from './importer.js';
 import type { ClientExample, ProtocolDescription } from './presentation.js';
 import type { ConnectorResources } from './resources/resources.js';
 import type { BridgePlan, InboxReader } from './topic-bridge.js';
+import type { ListEntry } from './access/credential-list.js';
 import type { ListedUser } from './access/secrets.js';
 import type { Log } from '../../base/log.js';
 import type { CoreLimits } from '../../core/core-context.js';
@@ -130,10 +131,10 @@ export interface ConnectorDescriptor<
 
 /** How a connector's clients log in. */
 interface LoginDescription<Settings> {
-  /** The connector's own list of credentials. An entry with `isLimited` is never valid in another dialect. */
-  listed(settings: Settings): readonly (ListedUser & { readonly isLimited?: boolean })[];
-  /** The channels that the list's entries may use beside the broker's users, as patterns with `*`. */
-  readonly channels: readonly string[];
+  /** The connector's own list of credentials. */
+  listed(settings: Settings): readonly ListEntry[];
+  /** The keys of the settings that make up that list. */
+  readonly listKeys: readonly string[];
   /** The registry kind of the users that it stores itself. */
   readonly storedKind?: string;
   /** The listeners that its list does not guard. */

@@ -116,7 +116,7 @@ export const mqttDescriptor: ConnectorDescriptor<typeof settings> = {
   },
   login: {
     listed: ({ connectors }) => connectors.mqtt.users,
-    channels: ['mqtt.*'],
+    listKeys: ['connectors.mqtt.users'],
     clientSettings: ({ name, password }, urlOf) => ({
       MQTT: (urlOf('mqtts') ?? urlOf('mqtt'))?.replace('//', `//${encodeURIComponent(name)}:${password}@`),
     }),

@@ -62,7 +62,7 @@ function createServer(config: MqttConfig, context: ServerContext): ProtocolServe
       replays: services.replays,
       systemTopics: services.systemTopics,
       strict: context.strict,
-      users: new Logins(context.identity, config.users),
+      users: new Logins(context.identity, context.credentials),
       hasRules: context.clients.hasRules,
       onSubscribing: (filters) => context.bridge?.exchange?.onSubscribing?.(filters),
     },

@@ -87,9 +87,10 @@ export const serviceBusDescriptor: ConnectorDescriptor<typeof settings> = {
       connectors.serviceBus.keys.map(({ name, key, rights }) => ({
         name,
         password: key,
-        isLimited: rights?.includes('Manage') === false,
+        rights,
+        reach: rights?.includes('Manage') === false ? 'limited' : undefined,
       })),
-    channels: [`${PREFIX}*`],
+    listKeys: ['connectors.serviceBus.keys'],
     clientSettings: ({ name, signingKey }, urlOf) => ({
       'Service Bus': connectionString(urlOf('service-bus'), { name, key: signingKey }),
     }),

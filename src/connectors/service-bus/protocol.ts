@@ -50,7 +50,7 @@ function createServer(config: ServiceBusConfig, context: ServerContext): Protoco
     counters,
     entities,
     publisher: new Publisher(config, context, router, onSent),
-    keys: new Keys(config, context),
+    keys: new Keys(context),
     usage,
     http: new HttpServer(context),
     entityWatch: new EntityWatch(context.ownBroker.registry),

@@ -70,11 +70,13 @@ export interface Policy {
 
 /** A compiled set of rules. Anything that no rule allows is refused. */
 export class AccessPolicy implements Policy {
+  readonly rules: readonly AccessRule[];
   readonly #rules: readonly CompiledRule[];
   readonly #byClient = new Map<string, ClientGrants>();
 
   /** Throws SyntaxError if a pattern is not a valid regular expression. */
   constructor(rules: readonly AccessRule[]) {
+    this.rules = rules;
     this.#rules = rules.map(({ clientId, channel, kinds, accesses }) => ({
       client: compilePattern(clientId),
       channel: compilePattern(channel),

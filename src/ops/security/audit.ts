@@ -16,6 +16,8 @@ export const AUDIT_LIMITS = {
   linesPerSecondMax: 200,
 } as const;
 
+const CONFIGURATION: Origin = { protocol: 'configuration', address: '' };
+
 export interface AuditQuery {
   readonly type?: AuditType | undefined;
   readonly search: string;
@@ -49,6 +51,11 @@ export class AuditLog {
   join(bus: NodeBus): void {
     this.#bus = bus;
     AUDIT.serve(bus, (query) => this.#find(query));
+  }
+
+  /** Records changes of users and rights that a reloaded file has made. */
+  recordReload(changes: readonly string[]): void {
+    for (const change of changes) this.record('user', '', CONFIGURATION, change);
   }
 
   /** A repeat within a minute only raises the count, because HTTP clients log in with every request. */

@@ -32,6 +32,7 @@ import type { RegistryEntry } from '../../core/registry/types.js';
 import { Attempts } from './attempts.js';
 import { RecentRefusals, type Refusal } from './recent-refusals.js';
 import { AuditLog } from './audit.js';
+import { describeRuleChanges } from './change-audit.js';
 import { isolationOf } from './exposure.js';
 import { requirePlainNames } from './groups.js';
 import type { OidcProvider } from './oidc.js';
@@ -52,12 +53,14 @@ import type { Setbacks } from '../../core/ports/setbacks.js';
 export interface CredentialLists extends ConnectorRights {
   readonly sharedPort?: SharedPortGuard;
   readonly hasAdministrators?: boolean;
+  /** The names in the configuration's lists. */
+  names(): readonly string[];
   has(name: string): boolean;
   resourceOf?(channel: string): NamedResource | undefined;
 }
 
 const NO_LISTS: CredentialLists = {
-  listed: new Map(),
+  names: () => [],
   has: () => false,
   ownChannels: () => [],
   expressionOf: () => undefined,
@@ -92,7 +95,7 @@ export async function openSecurity(parts: SecurityParts): Promise<Security> {
   const { authentication, authorization, quotas } = parts.config;
   const { clock, log, lists = NO_LISTS } = parts;
   const { jwtConfig, oidc, users } = authentication;
-  if (users.length > 0) requirePlainNames(lists.listed.keys());
+  if (users.length > 0) requirePlainNames(lists.names());
   const provider =
     oidc.issuer === '' ? undefined : new (await import('./oidc.js')).OidcProvider(authentication, clock, log);
   const tokens =
@@ -320,6 +323,22 @@ export class Security {
         );
   }
 
+  /** Warns of the names that can log in with a protocol's own list, and then do nothing. */
+  warnOfListedStrangers(): void {
+    const policy = this.users && this.#wholePolicy();
+    const isStranger = (name: string): boolean =>
+      policy?.knows?.(name) === false && !policy.grantsOf(name).reaches('');
+    for (const name of this.#lists.names().filter(isStranger))
+      this.#log.warn(
+        `'${name}' is in a protocol's own list of credentials, but is no user, so it has no rights. Give it some with \`polymq users add --no-secret\`, or remove it from the list`,
+      );
+  }
+
+  /** Call it when a protocol's own list has changed. */
+  checkProviderNames(): void {
+    this.#verifier?.checkNames();
+  }
+
   /** See `Directory.redeclare`. */
   redeclareUsers(users: readonly DeclaredUser[]): boolean {
     if (this.users?.redeclare(users) !== true) return false;
@@ -413,6 +432,8 @@ export class Security {
     if (text === this.#policyText) return false;
     const policy = this.#readPolicy?.(name, text);
     if (policy === undefined) return false;
+    if (this.#policy !== undefined)
+      this.audit.recordReload(describeRuleChanges(this.#policy.rules, policy.rules));
     this.#policyText = text;
     this.#policy = policy;
     this.#applyPolicy();

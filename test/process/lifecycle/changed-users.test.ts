@@ -108,6 +108,27 @@ describe.skipIf(process.platform === 'win32')('a changed Secret of users', { tim
     expect([await send('a'), await send('b')]).toEqual([403, 201]);
   });
 
+  it('leaves an audit entry for each user and right that it adds, changes or removes', async () => {
+    const gil = { name: 'gil', password: 'gil-secret' };
+    await update([{ ...gil, read: ['a', 'b'] }]);
+    await update([{ ...gil, password: 'new-secret', read: ['a'], admin: true }]);
+    await update([]);
+    const { entries } = (await (await api(ROOT, '/api/v1/audit?type=user&search=gil')).json()) as {
+      entries: { protocol: string; detail: string }[];
+    };
+    expect(entries.toReversed().map(({ protocol, detail }) => `${protocol}: ${detail}`)).toEqual(
+      [
+        'add gil',
+        'change gil +read:a',
+        'change gil +read:b',
+        'rotate gil',
+        'change gil -read:b',
+        'change gil +admin',
+        'remove gil',
+      ].map((detail) => `configuration: ${detail}`),
+    );
+  });
+
   it('closes the connections of the stored users whom it hides, who would gain its rights', async () => {
     const added = await api(ROOT, '/api/v1/users', { name: 'carl', admin: true });
     const { closed } = await openAmqp(

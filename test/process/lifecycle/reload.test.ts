@@ -19,6 +19,7 @@ describe.skipIf(process.platform === 'win32')('SIGHUP', () => {
         AUTHORIZATION_ENABLE: 'true',
         AUTHORIZATION_FILE_PATH: policy,
         AUTHORIZATION_AUTO_RELOAD: '0',
+        SECURITY_AUDIT_LOG: 'true',
       },
     });
     const send = async (channel: string): Promise<number> => {
@@ -35,6 +36,11 @@ describe.skipIf(process.platform === 'win32')('SIGHUP', () => {
       10_000,
     );
     expect([await send('a'), await send('b')]).toEqual([403, 201]);
+    expect(broker.lines.filter((line) => line['type'] === 'user').map((line) => line['detail'])).toEqual(
+      ['-write:a', '-manage:a', '+write:b', '+manage:b'].map(
+        (right) => `change the policy ${right} for ops (queue)`,
+      ),
+    );
     expect(await broker.kill('SIGTERM')).toEqual({ code: 0, signal: null });
   });
 });

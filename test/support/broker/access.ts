@@ -4,6 +4,7 @@ import { SystemClock } from '../../../src/base/clock.js';
 import { MemoryAccount } from '../../../src/base/memory/account.js';
 import { prefixFinder } from '../../../src/connectors/kit/channel-prefixes.js';
 import { createClients } from '../../../src/connectors/kit/access/clients.js';
+import { CredentialList } from '../../../src/connectors/kit/access/credential-list.js';
 import { NO_IDENTITY } from '../../../src/connectors/kit/access/identity.js';
 import { OpenGate } from '../../../src/core/access/gatekeeper.js';
 import { MessageEvents } from '../../../src/core/ports/observer.js';
@@ -46,6 +47,7 @@ export async function startConnector(
       ...openAccess(host.broker),
       gate: new OpenGate(host.broker),
       applyDeclarations: applyOrFail,
+      credentialsOf: ({ login }) => new CredentialList(login?.listed(config) ?? []),
       ids: new SystemIds(),
       host: '127.0.0.1',
       strict: new StrictMode(false, host.log),

@@ -10,6 +10,7 @@ import { NO_IDENTITY, type Identity } from '../../kit/access/identity.js';
 import { QueueChannelMapping } from '../mapping/queue-channel.js';
 import { createClients } from '../../kit/access/clients.js';
 import { ConnectorAccess } from './connector-access.js';
+import { CredentialList } from '../../kit/access/credential-list.js';
 import { LocalAccess } from './local-access.js';
 import { SystemIds } from '../../../base/ids.js';
 import { MessageEvents } from '../../../core/ports/observer.js';
@@ -35,7 +36,7 @@ async function access(identity: Identity, rules?: ConstructorParameters<typeof A
       : new PolicyGate(broker, new AccessPolicy(rules), undefined, 'off');
   const mapping = new QueueChannelMapping({ defaultVhost: 'default', strict: true });
   return new ConnectorAccess({
-    local: new LocalAccess(broker, []),
+    local: new LocalAccess(broker, new CredentialList([])),
     identity,
     clients: createClients(gate, {
       events: new MessageEvents(),
@@ -104,7 +105,7 @@ it.each([
       clock,
       ids: new SystemIds(),
     });
-    const sources = { local: new LocalAccess(broker, []), identity: NO_IDENTITY };
+    const sources = { local: new LocalAccess(broker, new CredentialList([])), identity: NO_IDENTITY };
     sources.local.start();
     const passwordHash = hashPassword('guest', Buffer.alloc(4));
     await sources.local.putUser({

@@ -7,7 +7,7 @@ import type { Asked, AccessPolicy, Credentials, Topic } from './access-policy.js
 import { DEFAULT_EXCHANGE, permissionOf, clientFor } from './access-policy.js';
 import type { Identity } from '../model/clients.js';
 import type { LocalAccess } from './local-access.js';
-import { checkLogin, isListed } from './login.js';
+import { checkLogin, listedSecretOf } from './login.js';
 import { isImported, type ImportedUsers } from './imported-users.js';
 
 const ACCESS_OF = { configure: 'manage', write: 'write', read: 'read' } as const;
@@ -69,8 +69,10 @@ export class ConnectorAccess implements AccessPolicy {
 
   watch(current: Identity, secret: string | undefined, over: (reason: string) => void): () => void {
     const { identity, local } = this.#options;
+    const listed = listedSecretOf(this.#options, current, secret);
+    if (listed !== undefined) return listed.watch(() => over(`user '${current.user}' is deleted or changed`));
     if (this.#hasPermissions(current)) return local.watch(current, over);
-    if (secret === undefined || isListed(this.#options, current.user, secret)) return () => undefined;
+    if (secret === undefined) return () => undefined;
     const authorization = passwordToken(identity, current.user, secret);
     return watchShown(identity, { authorization }, () => over('credential expired'));
   }

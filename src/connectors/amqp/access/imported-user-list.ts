@@ -1,11 +1,12 @@
 import type { Broker } from '../../../core/broker-api.js';
 import type { ImportedUserList } from '../../kit/access/identity.js';
 import { Limits } from './limits.js';
+import { CredentialList } from '../../kit/access/credential-list.js';
 import { LocalAccess } from './local-access.js';
 
 /** For `polymq users` and the console. It reads the registry once, because the connector runs on only one node. */
 export function importedUserList(broker: Broker): ImportedUserList {
-  const local = new LocalAccess(broker, []);
+  const local = new LocalAccess(broker, new CredentialList([]));
   const limits = new Limits(broker, () => []);
   for (const part of [local, limits]) {
     part.start();

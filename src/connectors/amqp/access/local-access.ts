@@ -1,9 +1,10 @@
-import { createHash, timingSafeEqual } from 'node:crypto';
 import { silentLog, type Log } from '../../../base/log.js';
 import { requireRegex } from '../../../base/regex/bounded-regex.js';
 import { percentEncode } from '../../../base/percent.js';
 import type { Broker } from '../../../core/broker-api.js';
 import type { Change, RegistryEntry } from '../../../core/registry/types.js';
+import type { CredentialList } from '../../kit/access/credential-list.js';
+import type { Secret } from '../../kit/access/secrets.js';
 import { StoredPattern } from '../mapping/stored-pattern.js';
 import type { AccessPolicy, Credentials, Permission, Topic } from './access-policy.js';
 import type { Identity, KnownUser } from '../model/clients.js';
@@ -35,12 +36,6 @@ export interface PermissionRecord {
   readonly configure: string;
   readonly write: string;
   readonly read: string;
-}
-
-/** A user from the configuration, who has all permissions in every virtual host. */
-export interface ConfiguredUser {
-  readonly name: string;
-  readonly password: string;
 }
 
 /** A logged-in connection. */
@@ -76,7 +71,8 @@ export class LocalAccess implements Omit<
   | 'noteChange'
 > {
   readonly #broker: Broker;
-  readonly #configured: ReadonlyMap<string, string>;
+  /** These users have all permissions in every virtual host. */
+  readonly #configured: CredentialList;
   readonly #users = new Map<string, UserRecord>();
   /** User names by registry key. */
   readonly #names = new Map<string, string>();
@@ -87,18 +83,19 @@ export class LocalAccess implements Omit<
   readonly topics: TopicPermissions;
   version = 0;
 
-  constructor(broker: Broker, configured: readonly ConfiguredUser[]) {
+  constructor(broker: Broker, configured: CredentialList) {
     this.#broker = broker;
     this.topics = new TopicPermissions(broker, () => {
       this.version++;
     });
-    this.#configured = new Map(configured.map(({ name, password }) => [name, password]));
+    this.#configured = configured;
   }
 
   start(log: Log = silentLog): void {
     this.topics.start(log);
     const { registry } = this.#broker;
     this.#unwatch.push(
+      this.#configured.watch(() => this.version++),
       registry.watch(USER_KIND, (key, entry) =>
         this.#onUser(key, entry as RegistryEntry<UserRecord> | undefined),
       ),
@@ -118,23 +115,22 @@ export class LocalAccess implements Omit<
   }
 
   get enforced(): boolean {
-    return this.#configured.size > 0 || this.#users.size > 0;
+    return this.#configured.isInUse || this.#users.size > 0;
   }
 
   login(credentials: Credentials): KnownUser | undefined {
     const { user } = credentials;
     const identity = this.#identityOf(user);
     if (credentials.mechanism === 'EXTERNAL' || !this.enforced) return identity;
-    const configured = this.#configured.get(user);
-    if (configured !== undefined) return sameText(configured, credentials.password) ? identity : undefined;
+    const configured = this.#configured.secretOf(user);
+    if (configured !== undefined) return configured.isPassword(credentials.password) ? identity : undefined;
     const record = this.#users.get(user);
     if (record === undefined) return undefined;
     return fitsPassword(credentials.password, record.passwordHash, record.hashing) ? identity : undefined;
   }
 
   #identityOf(user: string): KnownUser | undefined {
-    if (!this.enforced || this.#configured.has(user))
-      return { user, principal: user, tags: ['administrator'] };
+    if (!this.enforced || this.#isConfigured(user)) return { user, principal: user, tags: ['administrator'] };
     const record = this.#users.get(user);
     return record === undefined ? undefined : { user, principal: user, tags: record.tags };
   }
@@ -172,16 +168,27 @@ export class LocalAccess implements Omit<
     );
   }
 
+  get list(): CredentialList {
+    return this.#configured;
+  }
+
+  /** The secret of a user from the configuration. */
+  secretOf(name: string): Secret | undefined {
+    return this.#configured.secretOf(name);
+  }
+
+  #isConfigured(name: string): boolean {
+    return this.secretOf(name) !== undefined;
+  }
+
   #isFree({ user }: Identity): boolean {
-    return !this.enforced || this.#configured.has(user);
+    return !this.enforced || this.#isConfigured(user);
   }
 
   // Management
 
   get users(): readonly UserRecord[] {
-    const configured = [...this.#configured.keys()]
-      .filter((name) => !this.#users.has(name))
-      .map(configuredUser);
+    const configured = this.configured.filter((name) => !this.#users.has(name)).map(configuredUser);
     return [...configured, ...this.#users.values()];
   }
 
@@ -191,7 +198,7 @@ export class LocalAccess implements Omit<
   }
 
   user(name: string): UserRecord | undefined {
-    return this.#users.get(name) ?? (this.#configured.has(name) ? configuredUser(name) : undefined);
+    return this.#users.get(name) ?? (this.#isConfigured(name) ? configuredUser(name) : undefined);
   }
 
   get permissions(): readonly PermissionRecord[] {
@@ -200,12 +207,12 @@ export class LocalAccess implements Omit<
 
   /** Users of the configuration. */
   get configured(): readonly string[] {
-    return [...this.#configured.keys()];
+    return [...new Set(this.#configured.logins.map(({ entry }) => entry.name))];
   }
 
   /** False for users from the configuration, and for unknown names. */
   needsPermissions(name: string): boolean {
-    return this.#users.has(name) && !this.#configured.has(name);
+    return this.#users.has(name) && !this.#isConfigured(name);
   }
 
   /** Stores a user and their permissions in one change. */
@@ -247,7 +254,7 @@ export class LocalAccess implements Omit<
     if (name === undefined) return;
     this.#names.delete(key);
     this.#users.delete(name);
-    if (!this.#configured.has(name)) this.#sendAway(name);
+    if (!this.#isConfigured(name)) this.#sendAway(name);
   }
 
   #sendAway(name: string): void {
@@ -282,10 +289,4 @@ function rulesOf(record: PermissionRecord, log: Log): Rules {
     record,
     compiled: { configure: compile('configure'), write: compile('write'), read: compile('read') },
   };
-}
-
-/** Compares two texts in constant time. */
-function sameText(a: string, b: string): boolean {
-  const digest = (text: string): Buffer => createHash('sha256').update(text, 'utf8').digest();
-  return timingSafeEqual(digest(a), digest(b));
 }

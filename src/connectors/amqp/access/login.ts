@@ -2,6 +2,7 @@ import type { Origin } from '../../../core/access/resource.js';
 import { nameOf } from '../../../core/access/principal.js';
 import { passwordToken, type Identity as LoginService } from '../../kit/access/identity.js';
 import { prove } from '../../kit/access/logins.js';
+import type { Secret } from '../../kit/access/secrets.js';
 import type { Credentials } from './access-policy.js';
 import type { Identity } from '../model/clients.js';
 import type { LocalAccess } from './local-access.js';
@@ -38,7 +39,7 @@ export function checkLogin(
     if (found === undefined && !isListed(sources, user, credentials.password))
       return checkPassword(identity, credentials, origin);
     found ??= { user, principal: user, tags: [] };
-  } else if (local.enforced || port?.accepts(user, credentials.password) === true)
+  } else if (local.enforced || port?.secretOf(user, credentials.password) !== undefined)
     found = local.login(credentials);
   if (found === undefined || importedUsers?.isRemoteGuest(found, origin) === true)
     return identity.attempts?.failed(user, countedOrigin(credentials, origin)).then(() => undefined);
@@ -47,12 +48,21 @@ export function checkLogin(
 }
 
 /** The configured users count beside the broker's. Those of the management API do not: whoever may create them could take any name. */
-export function isListed({ identity, local }: Sources, user: string, password: string): boolean {
-  return (
-    identity.users !== undefined &&
-    local.configured.includes(user) &&
-    local.login({ mechanism: 'PLAIN', user, password }) !== undefined
-  );
+function isListed({ identity, local }: Sources, user: string, password: string): boolean {
+  return identity.users !== undefined && local.secretOf(user)?.isPassword(password) === true;
+}
+
+/** The entry of a list by which a user has logged in, if any. Without a password, a certificate has named the user. */
+export function listedSecretOf(
+  sources: Sources,
+  { user, origin }: Identity,
+  password: string | undefined,
+): Secret | undefined {
+  const { identity, local } = sources;
+  if (identity.required)
+    return password !== undefined && isListed(sources, user, password) ? local.secretOf(user) : undefined;
+  if (local.enforced) return local.secretOf(user);
+  return origin.protocol === SHARED_PORT ? identity.sharedPort?.secretOf(user, password ?? '') : undefined;
 }
 
 async function checkPassword(

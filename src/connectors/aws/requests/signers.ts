@@ -1,6 +1,8 @@
+import type { Socket } from 'node:net';
 import { logRefusal } from '../../../base/refusal-log.js';
 import type { HttpExchange } from '../../../transport/http1/exchange.js';
 import { originOfSocket } from '../../../transport/net/consumer-connection.js';
+import type { Secret } from '../../kit/access/secrets.js';
 import { COMMON_ERRORS } from '../shared/errors.js';
 import type { Exchange } from './request-call.js';
 import { AwsError } from '../wire/error.js';
@@ -13,6 +15,8 @@ import type { EndpointContext } from './context.js';
 export class Signers {
   readonly #services: EndpointContext;
   readonly #verified = new WeakMap<Exchange, string>();
+  /** The secret that has signed each connection's latest request. */
+  readonly #watches = new WeakMap<Socket, { readonly secret: Secret; readonly stop: () => void }>();
 
   constructor(services: EndpointContext) {
     this.#services = services;
@@ -62,13 +66,26 @@ export class Signers {
     const origin = originOfSocket(exchange.socket);
     try {
       if (isHeadOnly) authentication.checkHead(exchange, service);
-      else this.#verified.set(exchange, authentication.check(exchange, service, origin));
+      else {
+        const { accessKey, secret } = authentication.check(exchange, service, origin);
+        this.#verified.set(exchange, accessKey);
+        this.#closeWith(exchange.socket, secret);
+      }
     } catch (caught) {
       if (!(caught instanceof AwsError)) throw caught;
       logRefusal(this.#services, 'CONNECTORS_AWS_CREDENTIALS', caught.message);
       await authentication.reportFailure(exchange, origin);
       throw caught;
     }
+  }
+
+  /** A receive that waits must not get a message after its key has been removed. */
+  #closeWith(socket: Socket, secret: Secret): void {
+    const last = this.#watches.get(socket);
+    if (last?.secret === secret || socket.destroyed) return;
+    if (last === undefined) socket.once('close', () => this.#watches.get(socket)?.stop());
+    last?.stop();
+    this.#watches.set(socket, { secret, stop: secret.watch(() => socket.destroy()) });
   }
 
   /** The access key that a request names. It selects the caller's rights, so it must be the one whose signature was verified. */

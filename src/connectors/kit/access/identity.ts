@@ -1,7 +1,8 @@
 import { BrokerError } from '../../../core/errors.js';
 import { nameOf } from '../../../core/access/principal.js';
 import type { Origin } from '../../../core/access/resource.js';
-import type { ListedUser, Secret } from './secrets.js';
+import type { ListedLogin } from './credential-list.js';
+import type { Secret } from './secrets.js';
 import type { CredentialCheck, Shown } from '../../../transport/net/credentials.js';
 
 export {
@@ -47,8 +48,9 @@ export interface SharedPortGuard {
   /** Whether any of them has credentials now. */
   isRequired(): boolean;
   /** The entries of their lists that have full rights. Each is valid in every dialect of the port. */
-  readonly users: readonly ListedUser[];
-  accepts(name: string, password: string): boolean;
+  logins(): readonly ListedLogin[];
+  /** Undefined unless one of `logins` has this name and password. */
+  secretOf(name: string, password: string): Secret | undefined;
   /** The connections that the port has handed to another connector. */
   readonly sockets: WeakSet<object>;
 }

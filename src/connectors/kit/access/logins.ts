@@ -1,15 +1,9 @@
 import type { Socket } from 'node:net';
 import type { Origin } from '../../../core/access/resource.js';
 import { BrokerError } from '../../../core/errors.js';
+import { CredentialList } from './credential-list.js';
 import { clientIdOf, NO_IDENTITY, passwordToken, type Identity } from './identity.js';
-import {
-  plainSecret,
-  SCRAM_ITERATIONS,
-  scramSalt,
-  type ListedUser,
-  type ScramHash,
-  type Secret,
-} from './secrets.js';
+import { plainSecret, SCRAM_ITERATIONS, scramSalt, type ScramHash, type Secret } from './secrets.js';
 import type { ScramLogin } from './stored-access.js';
 
 /** What a session knows of its client. */
@@ -38,23 +32,26 @@ const DECOY = plainSecret({ name: '', password: '' });
 /** Who may log in with one protocol: the broker's users, and those of the protocol's own list. */
 export class Logins {
   readonly #identity: Identity;
-  readonly #listed = new Map<string, readonly Secret[]>();
-  readonly #derived: Partial<Record<ScramHash, Promise<unknown>>> = {};
+  readonly #listed: CredentialList;
+  /** By the list's entries at that time. */
+  readonly #derived = new WeakMap<object, Partial<Record<ScramHash, Promise<unknown>>>>();
 
-  constructor(identity: Identity, listed: readonly ListedUser[]) {
+  constructor(identity: Identity, listed: CredentialList) {
     this.#identity = identity;
-    // Of two entries with one name, the later counts.
-    for (const user of listed) this.#listed.set(user.name, [plainSecret(user)]);
+    this.#listed = listed;
   }
 
   /** Whether there are no users, so that only a token or a certificate can prove a name. */
   get isEmpty(): boolean {
-    return this.#listed.size === 0 && this.#identity.users === undefined;
+    return !this.#listed.isInUse && this.#identity.users === undefined;
   }
 
   /** The users who have a secret that is valid now. */
   names(): string[] {
-    const all = new Set([...this.#listed.keys(), ...(this.#identity.users?.names() ?? [])]);
+    const all = new Set([
+      ...this.#listed.logins.map(({ entry }) => entry.name),
+      ...(this.#identity.users?.names() ?? []),
+    ]);
     const withSecret = [...all].filter((name) => this.secretsOf(name).length > 0);
     return [...new Set([...withSecret, ...(this.#identity.stored?.scram.names() ?? [])])];
   }
@@ -66,7 +63,7 @@ export class Logins {
 
   /** In a cluster, the caller must know that this node's registry is current. */
   secretsOf(name: string): readonly Secret[] {
-    return [...(this.#listed.get(name) ?? []), ...(this.#identity.users?.secretsOf(name) ?? [])];
+    return [this.#listed.secretOf(name) ?? [], this.#identity.users?.secretsOf(name) ?? []].flat();
   }
 
   /** A stored credential replaces a listed password. An unknown user gets a salt too, but no secret. */
@@ -77,16 +74,17 @@ export class Logins {
 
   /** The first call derives the keys of the whole list, so that its duration says nothing about one name. */
   async scramSecretsOf(hash: ScramHash, name: string): Promise<ScramLogin['secrets']> {
-    await (this.#derived[hash] ??= Promise.all(
-      [...this.#listed.values()].flat().map((one) => one.scramKeys(hash)),
-    ));
+    const { logins } = this.#listed;
+    const derived = this.#derived.get(logins) ?? {};
+    this.#derived.set(logins, derived);
+    await (derived[hash] ??= Promise.all(logins.map(({ secret }) => secret.scramKeys(hash))));
     return this.scramLoginOf(hash, name).secrets;
   }
 
   /** The password is a user's, or a token. */
   withPassword(name: string, password: string | Buffer): Credentials {
-    const secret = (this.#listed.get(name) ?? [DECOY]).find((one) => one.isPassword(password));
-    if (secret !== undefined && secret !== DECOY) return { verifiedUser: name };
+    const secret = this.#listed.secretOf(name) ?? DECOY;
+    if (secret.isPassword(password) && secret !== DECOY) return { verifiedUser: name, secret };
     const text = password.toString();
     if (this.#identity.required && text.trim() !== '')
       return { token: passwordToken(this.#identity, name, text) };
@@ -94,7 +92,7 @@ export class Logins {
   }
 }
 
-export const NO_LOGINS = new Logins(NO_IDENTITY, []);
+export const NO_LOGINS = new Logins(NO_IDENTITY, new CredentialList([]));
 
 /** The name that a client has proved, or undefined if it needs no proof. Records the attempt, and rejects with `unauthenticated`. */
 export async function prove(

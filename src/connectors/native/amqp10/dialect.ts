@@ -18,6 +18,7 @@ import { as } from '../../../transport/amqp10/types/value.js';
 import type { ProtocolClient } from '../../kit/access/clients.js';
 import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
 import { connectionOf, takingFrom, originOfSocket } from '../../../transport/net/consumer-connection.js';
+import type { Secret } from '../../kit/access/secrets.js';
 import { peerNameOf } from '../../../transport/net/tls-gate.js';
 import { parseAddress, RESOURCE_KINDS } from './address.js';
 import { DynamicNodes } from './dynamic-nodes.js';
@@ -67,6 +68,8 @@ class KubeMqDialect implements Dialect {
   readonly #context: SessionContext;
   readonly #connection: Connection;
   readonly #peerName: string | undefined;
+  /** Of the entry in another dialect's list that has admitted the client. */
+  #secret: Secret | undefined;
   #client: ProtocolClient | undefined;
   #token: string | undefined;
   #peer: Peer | undefined;
@@ -184,7 +187,8 @@ class KubeMqDialect implements Dialect {
     const { identity } = this.#server;
     this.#token = plain.password && passwordToken(identity, plain.user, plain.password);
     if (!this.#isAdmitted && plain.password !== undefined) {
-      this.#isAdmitted = identity.sharedPort?.accepts(plain.user, plain.password) === true;
+      this.#secret = identity.sharedPort?.secretOf(plain.user, plain.password);
+      this.#isAdmitted = this.#secret !== undefined;
       await identity.attempts?.[this.#isAdmitted ? 'succeeded' : 'failed'](
         plain.user,
         originOfSocket(this.#context.socket),
@@ -197,7 +201,7 @@ class KubeMqDialect implements Dialect {
 
   async #logIn(claimedId: string): Promise<ProtocolClient | undefined> {
     try {
-      return await this.#context.logIn({ token: this.#token, claimedId });
+      return await this.#context.logIn({ token: this.#token, claimedId, secret: this.#secret });
     } catch (caught) {
       if (caught instanceof BrokerError && caught.kind === 'unauthenticated') return undefined;
       throw caught;

@@ -9,6 +9,7 @@ import { DEFAULT_SETTINGS, type AuthorizationRule } from '../entities/entity.js'
 import { TOKEN_CHARS_MAX } from '../../../transport/net/credentials.js';
 import { Grants, GRANTS_MAX } from './grants.js';
 import { Keys } from './keys.js';
+import { CredentialList } from '../../kit/access/credential-list.js';
 import type { Credentials } from '../../kit/access/logins.js';
 import { LOCAL_PLACEMENT } from '../../../core/ports/placement.js';
 
@@ -41,6 +42,7 @@ function setUp(keys = KEYS, required = false) {
   const context = {
     clock,
     placement: LOCAL_PLACEMENT,
+    credentials: new CredentialList(keys.map(({ key, ...rest }) => ({ ...rest, password: key }))),
     ownBroker: { registry },
     identity: { required, watch: watchIn(tokenWatchers) },
   };
@@ -50,7 +52,7 @@ function setUp(keys = KEYS, required = false) {
       clientId: verifiedUser ?? (token === undefined ? (claimedId ?? 'anonymous') : 'alice'),
     } as ProtocolClient;
   };
-  const grants = new Grants(new Keys({ keys }, context as unknown as ServerContext), logIn);
+  const grants = new Grants(new Keys(context as unknown as ServerContext), logIn);
   const sign = (path: string, name = 'root', key = `${name}-secret`, seconds = 60) => {
     const [sr, se] = [encodeURIComponent(`sb://host:5300/${path}`), clock.now() / 1000 + seconds];
     const sig = encodeURIComponent(createHmac('sha256', key).update(`${sr}\n${se}`).digest('base64'));

@@ -1,12 +1,12 @@
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
 import { realTime, type Timer } from '../../../base/clock.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
-import type { ServiceBusConfig } from '../config.js';
 import { RIGHTS } from '../entities/definitions.js';
 import { findEntity } from '../entities/entity.js';
 import { ENTITY_KIND } from '../entities/names.js';
 import { ServiceBusError } from '../errors.js';
 import { isWithin, ownerOf, scopeOfUri } from './scopes.js';
+import type { ListedLogin } from '../../kit/access/credential-list.js';
 import type { Secret } from '../../kit/access/secrets.js';
 import { passwordToken } from '../../kit/access/identity.js';
 
@@ -95,29 +95,22 @@ export class Keys {
   /** Whether clients must show a valid token. Otherwise every token is accepted, and none is needed. */
   readonly isTokenRequired: boolean;
   readonly acceptsWebTokens: boolean;
-  readonly #keys: ServiceBusConfig['keys'];
+  readonly #keys: () => readonly ListedLogin[];
   readonly #context: ServerContext;
 
-  constructor(
-    { keys }: Pick<ServiceBusConfig, 'keys'>,
-    context: ServerContext,
-    isTokenRequired = keys.length > 0,
-  ) {
-    this.#keys = keys;
+  /** `ofPort` replaces the namespace's keys. */
+  constructor(context: ServerContext, ofPort?: () => readonly ListedLogin[]) {
+    this.#keys = ofPort ?? (() => context.credentials.logins);
     this.#context = context;
     this.acceptsWebTokens = context.identity.required;
-    this.isTokenRequired = isTokenRequired || context.identity.required;
+    this.isTokenRequired = ofPort !== undefined || context.credentials.isInUse || context.identity.required;
   }
 
   /** The keys for one connection. A port that asks another dialect for a login asks for a token too, and that dialect's users are keys. */
   on(socket: object): Keys {
     const port = this.#context.identity.sharedPort;
     if (this.isTokenRequired || port?.sockets.has(socket) !== true || !port.isRequired()) return this;
-    return new Keys(
-      { keys: port.users.map(({ name, password }) => ({ name, key: password })) },
-      this.#context,
-      true,
-    );
+    return new Keys(this.#context, () => port.logins());
   }
 
   /** The token that a name and a password stand for. */
@@ -167,10 +160,18 @@ export class Keys {
 
   /** Two keys may have the same name, so that one can replace the other. */
   #namespacePermit(name: string, isShown: (key: string) => boolean): KeyPermit | undefined {
-    const key = this.#keys.find((one) => isSameName(one.name, name) && isShown(one.key));
+    const key = this.#keys().find(({ entry }) => isSameName(entry.name, name) && isShown(entry.password));
     if (key === undefined) return this.#userPermit(name, isShown);
-    const { name: user, rights = RIGHTS } = key;
-    return { signer: `key ${user}`, user, scope: '', rights, watch: () => () => undefined };
+    const { entry, secret } = key;
+    const rights = RIGHTS.filter((right) => entry.rights?.includes(right) ?? true);
+    return {
+      signer: `key ${entry.name}`,
+      user: entry.name,
+      secret,
+      scope: '',
+      rights,
+      watch: (end) => secret.watch(end),
+    };
   }
 
   #userPermit(user: string, isShown: (key: string) => boolean): KeyPermit | undefined {

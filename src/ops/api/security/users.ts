@@ -6,6 +6,7 @@ import { structure, whole } from '../../../input/schemas/shapes.js';
 import { ACCESSES } from '../../../core/access/resource.js';
 import { BrokerError } from '../../../core/errors.js';
 import { RIGHTS_FIELDS, userName, userRights, type Rights } from '../../config/users.js';
+import { formatRights } from '../../security/change-audit.js';
 import { UserStore } from '../../security/users/store.js';
 import type { IssuedSecret } from '../../security/users/verifier.js';
 import type { ApiClients } from '../requests/clients.js';
@@ -118,9 +119,8 @@ function changedRights(rights: Rights, grant: Rights, revoke: Rights): Rights {
   return readBody(userRights, changed);
 }
 
-function describeRights(sign: string, rights: Rights): string {
-  const patterns = ACCESSES.flatMap((access) =>
-    (rights[access] ?? []).map((pattern) => ` ${sign}${access}:${pattern}`),
-  );
-  return (rights.admin === true ? ` ${sign}admin` : '') + patterns.join('');
+function describeRights(sign: '+' | '-', rights: Rights): string {
+  return formatRights(sign, rights)
+    .map((right) => ` ${right}`)
+    .join('');
 }

@@ -5,7 +5,6 @@ import { policyWithUsers } from './rights.js';
 const policy = policyWithUsers(
   (name) => (name === 'group:shop' ? { read: ['orders'] } : undefined),
   {
-    listed: new Map([['device', ['mqtt']]]),
     ownChannels: (user) => [`own.${user}`],
     expressionOf: () => undefined,
   },

@@ -10,8 +10,6 @@ const COMPILED_MAX = 20_000;
 
 /** What the connectors add to the users' own rights. */
 export interface ConnectorRights {
-  /** The channels that each name in a connector's own list may use. */
-  readonly listed: ReadonlyMap<string, readonly string[]>;
   /** The channels that belong to a user, who has a right to some channel with each prefix that `reaches` accepts. */
   ownChannels(user: string, reaches: (prefix: string) => boolean): readonly string[];
   /** The regular expression for a pattern to which its protocol gives a meaning of its own. */
@@ -29,14 +27,8 @@ export function policyWithUsers(
   const compile = (principal: string): AccessPolicy => {
     const { name, groups } = splitPrincipal(principal);
     const rights = [name, ...groups].flatMap((one) => rightsOf(one) ?? []);
-    // With a policy file, that file says what the names in the connectors' lists may do.
-    const listed =
-      file === undefined && rightsOf(name) === undefined ? connectors.listed.get(name) : undefined;
-    if (rights.length === 0 && listed === undefined) return nothing;
-    const policy = new AccessPolicy([
-      ...allow(ACCESSES, listed),
-      ...rights.flatMap((one) => rulesOfUser(name, one, connectors)),
-    ]);
+    if (rights.length === 0) return nothing;
+    const policy = new AccessPolicy(rights.flatMap((one) => rulesOfUser(name, one, connectors)));
     if (compiled.size >= COMPILED_MAX) compiled.clear();
     compiled.set(principal, policy);
     return policy;

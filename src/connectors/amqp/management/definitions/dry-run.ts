@@ -16,13 +16,13 @@ type Watcher = Parameters<RegistryView['watch']>[1];
  * A copy of the API's topology, users and limits that stores and audits nothing. Operations on it are checked by the same rules as real ones, and
  * see each other's results.
  */
-export function dryRunOf({ context, listeners }: Api): Api {
+export function dryRunOf({ context, listeners, users: realUsers }: Api): Api {
   const { clock, config } = context;
   const broker = withoutWrites(ownBrokerOf(context));
   const mapping = new QueueChannelMapping({ defaultVhost: config.defaultVhost, strict: config.strictNames });
   const topology = new Topology({ broker, mapping, clock, quorumDeliveryLimit: config.quorumDeliveryLimit });
   const limits = new Limits(broker, () => []);
-  const users = new LocalAccess(broker, config.users);
+  const users = new LocalAccess(broker, realUsers.list);
   for (const part of [topology, limits, users]) part.start();
   // Transient queues and exchanges, and their bindings, are not in the registry.
   for (const vhost of context.topology.vhosts.all) {

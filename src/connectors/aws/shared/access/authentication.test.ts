@@ -1,6 +1,7 @@
 import { createHmac, hash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../../base/clock.js';
+import { CredentialList } from '../../../kit/access/credential-list.js';
 import { Authentication } from './authentication.js';
 import { AwsError } from '../../wire/error.js';
 import type { SignedRequest } from '../../wire/sigv4.js';
@@ -56,10 +57,10 @@ function signed(change: Change = {}): SignedRequest {
 
 function authentication(): Authentication {
   const credentials = [
-    { accessKeyId: 'AK', secretAccessKey: SECRET },
-    { accessKeyId: 'BK', secretAccessKey: 'other' },
+    { name: 'AK', password: SECRET },
+    { name: 'BK', password: 'other' },
   ];
-  return new Authentication(credentials, new ManualClock(NOW));
+  return new Authentication(new CredentialList(credentials), new ManualClock(NOW));
 }
 
 function codeOf(request: SignedRequest, by = authentication()): string {
@@ -122,6 +123,6 @@ describe('authentication', () => {
   });
 
   it('requires no signature when no credentials are configured', () => {
-    expect(new Authentication([], new ManualClock(NOW)).required).toBe(false);
+    expect(new Authentication(new CredentialList([]), new ManualClock(NOW)).required).toBe(false);
   });
 });

@@ -6,6 +6,7 @@ import type { Signature, SignedHead, SignedRequest } from '../../wire/sigv4.js';
 import { signingKey } from '../../wire/signing-key.js';
 import type { SigningKey } from '../../wire/signing-key.js';
 import type { Origin } from '../../../../core/access/resource.js';
+import type { CredentialList } from '../../../kit/access/credential-list.js';
 import { Logins } from '../../../kit/access/logins.js';
 import type { Secret } from '../../../kit/access/secrets.js';
 import { NO_IDENTITY, type Identity } from '../../../kit/access/identity.js';
@@ -17,9 +18,10 @@ const SIGNING_KEYS_MAX = 1_000;
 /** A credential scope is free text, so keys with a longer scope are not cached. */
 const SCOPE_CHARS_MAX = 200;
 
-export interface Credential {
-  readonly accessKeyId: string;
-  readonly secretAccessKey: string;
+/** Who has signed a request. */
+export interface Signer {
+  readonly accessKey: string;
+  readonly secret: Secret;
 }
 
 /** Checks signatures against the access keys and the broker's users. Regions are not enforced. */
@@ -29,11 +31,8 @@ export class Authentication {
   readonly #clock: Clock;
   readonly #keys = new Map<string, SigningKey>();
 
-  constructor(credentials: readonly Credential[], clock: Clock, identity: Identity = NO_IDENTITY) {
-    this.#logins = new Logins(
-      identity,
-      credentials.map((one) => ({ name: one.accessKeyId, password: one.secretAccessKey })),
-    );
+  constructor(credentials: CredentialList, clock: Clock, identity: Identity = NO_IDENTITY) {
+    this.#logins = new Logins(identity, credentials);
     this.#attempts = identity.attempts;
     this.#clock = realTime(clock);
   }
@@ -50,13 +49,14 @@ export class Authentication {
 
   /**
    * Checks that one of the credentials has signed the request for the service, and throws AWS's errors otherwise.
-   * Without a service, the scope is left for `checkHead` to check once the body has shown the service. Returns the access key.
+   * Without a service, the scope is left for `checkHead` to check once the body has shown the service.
    */
-  check(request: SignedRequest, service: string | undefined, origin?: Origin): string {
+  check(request: SignedRequest, service: string | undefined, origin?: Origin): Signer {
     const { signature, secrets } = this.#read(request, service);
-    if (
-      !secrets.some((secret) => isSignedWith(this.#keyOf(signature, secret.signingKey), request, signature))
-    ) {
+    const secret = secrets.find(({ signingKey: key }) =>
+      isSignedWith(this.#keyOf(signature, key), request, signature),
+    );
+    if (secret === undefined) {
       throw mismatch(
         'The request signature we calculated does not match the signature you provided. Check your AWS Secret Access ' +
           'Key and signing method. Consult the service documentation for details.',
@@ -64,7 +64,7 @@ export class Authentication {
     }
     this.#checkTime(signature);
     this.#attempts?.succeeded(signature.accessKey, origin);
-    return signature.accessKey;
+    return { accessKey: signature.accessKey, secret };
   }
 
   /** Records a request that a check has refused, and resolves when its client may be told. */

@@ -1,0 +1,46 @@
+// Applies the users and the protocols' own lists of a changed configuration to a running broker.
+import type { Broker } from '../../core/broker-api.js';
+import { describeUserChanges } from '../../ops/security/change-audit.js';
+import type { Security } from '../../ops/security/security.js';
+import type { InstanceParts } from '../instance.js';
+import type { ConnectorCredentials } from '../serving/credentials.js';
+
+interface Parts extends Pick<InstanceParts, 'configWatch' | 'config' | 'log'> {
+  readonly security: Security;
+  readonly credentials: ConnectorCredentials;
+  /** Undefined until the store is open. */
+  readonly broker: () => Broker | undefined;
+}
+
+/** Call it before `security.start`. */
+export function followConfig({
+  configWatch: watch,
+  config,
+  log,
+  security,
+  credentials,
+  broker,
+}: Parts): void {
+  if (watch?.hasFiles !== true) return;
+  // A node that joins its cluster again begins with what it had last.
+  let { users } = watch;
+  security.redeclareUsers(users);
+  credentials.replaceLists(watch.latest);
+  const refresh = async (): Promise<boolean> => {
+    await watch.check((fresh) => credentials.checkDeclared(fresh), log);
+    const hasNewUsers = security.redeclareUsers(watch.users);
+    if (hasNewUsers) security.audit.recordReload(describeUserChanges(users, watch.users));
+    ({ users } = watch);
+    const listChanges = credentials.replaceLists(watch.latest);
+    security.audit.recordReload(listChanges);
+    if (listChanges.length > 0) security.checkProviderNames();
+    const hasChanged = hasNewUsers || listChanges.length > 0;
+    const served = broker();
+    if (hasChanged && served !== undefined) {
+      security.warnOfHiddenUsers(served);
+      security.warnOfListedStrangers();
+    }
+    return hasChanged;
+  };
+  security.watch({ name: 'configuration', everySeconds: config.security.autoReload, refresh });
+}
