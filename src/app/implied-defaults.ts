@@ -31,7 +31,15 @@ export function withImpliedDefaults(
     ([switchKey]) => [switchKey, true] as const,
   );
   const sources = [...given, valuesSource('default', new Map(switches)), ...defaults];
-  return [...sources, valuesSource('default', loginDefaults(sources))];
+  // `dev` has a default of its own for Kafka's authorizer.
+  const authorizer = isFilled(given, 'connectors.kafka.acls')
+    ? [['connectors.kafka.authorizer', true] as const]
+    : [];
+  return [
+    ...sources,
+    valuesSource('default', new Map(authorizer)),
+    valuesSource('default', loginDefaults(sources)),
+  ];
 }
 
 function loginDefaults(sources: readonly Source[]): ReadonlyMap<string, unknown> {

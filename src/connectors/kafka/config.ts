@@ -9,7 +9,7 @@ import {
   wholeSetting,
 } from '../../input/schemas/settings.js';
 import { filledText, oneOf, structure, tableOf, textLike, whole } from '../../input/schemas/shapes.js';
-import { accessSettings } from './access/config.js';
+import { accessSettings, AUTO_SUPER_USERS } from './access/config.js';
 import { registrySettings } from './schema-registry/config.js';
 import { externalSchemaRegistry } from './schema-registry/records/config.js';
 import { PARTITIONS_MAX } from './topics/names.js';
@@ -161,16 +161,25 @@ const kafka = v.object({
       'client must log in, except on listeners whose `protocol` is PLAINTEXT or SSL. They do not protect the other ports, which reach the same topics; that needs AUTHENTICATION_ENABLE.',
     { secret: true },
   ),
-  authorizer: switchSetting(
-    'Enforce ACLs, and let super users change ACLs, SCRAM users and quotas, on a broker without logins and access rules. A broker with both always does.',
-  ),
-  superUsers: setting(
-    textLike(
-      /^(\s*User:[^;]+(;|$))*$/,
-      'principals with semicolons between them, such as User:admin;User:ANONYMOUS',
+  // An import of production's ACLs must not make a developer's broker refuse the logins that it cannot check.
+  authorizer: inDev(
+    switchSetting(
+      'Enforce ACLs, and let super users change ACLs, SCRAM users and quotas, on a broker without logins and access rules. A broker with both ' +
+        'always does. Outside `dev`, a declared or imported ACL turns it on.',
     ),
-    '',
-    'The Kafka clients that may do everything on a broker without access rules, as `User:admin;User:ANONYMOUS`. Empty: with an authorizer that denies by default, the listed users and the clients without a login.',
+    false,
+  ),
+  superUsers: inDev(
+    setting(
+      textLike(
+        /^(auto|(\s*User:[^;]+(;|$))*)$/,
+        'principals with semicolons between them, such as User:admin;User:ANONYMOUS',
+      ),
+      '',
+      'The Kafka clients that may do everything on a broker without access rules, as `User:admin;User:ANONYMOUS`. `auto` is for tests: with an ' +
+        'authorizer that denies by default, it means the clients without a login and the listed users, unless a declared ACL names them.',
+    ),
+    AUTO_SUPER_USERS,
   ),
   allowEveryoneIfNoAclFound: switchSetting(
     'With the authorizer on a broker without access rules: a resource that no ACL covers is open to every Kafka client.',

@@ -1,4 +1,5 @@
 import { HTTP_CONNECTIONS, type ConnectorDescriptor } from '../kit/descriptor.js';
+import { namesSuperUsers } from './access/config.js';
 import { settings, type KafkaConfig } from './config.js';
 import { listenerProblems, listenersOf } from './network/listeners.js';
 import { REGISTRY_LISTENER, registryListener } from './schema-registry/config.js';
@@ -111,7 +112,7 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
       listenersOf(connectors.kafka).flatMap(({ name, protocol }) =>
         protocol === 'PLAINTEXT' || protocol === 'SSL' ? name : [],
       ),
-    hasAdministrators: ({ connectors: { kafka } }) => kafka.authorizer || kafka.superUsers !== '',
+    hasAdministrators: ({ connectors: { kafka } }) => kafka.authorizer || namesSuperUsers(kafka.superUsers),
     ownChannels: (user) => [`kafka.~group.${encodeId(user)}`, `kafka.~transaction.${encodeId(user)}`],
     clientSettings: ({ name, password }, urlOf) => ({
       Kafka:

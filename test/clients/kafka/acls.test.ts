@@ -20,6 +20,7 @@ import { attempt, ENTRANCES } from '../security/entrances.js';
 import { autoCreate, batchOf, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.js';
 
 const password = 'the-password';
+const FIXTURE = { authorizer: true, superUsers: 'auto' };
 const {
   TOPIC_AUTHORIZATION_FAILED: NO_TOPIC,
   CLUSTER_AUTHORIZATION_FAILED: NO_CLUSTER,
@@ -348,8 +349,8 @@ describe('a broker with users', { timeout: 120_000 }, () => {
 });
 
 describe('a broker without access rules', { timeout: 120_000 }, () => {
-  it('has ACLs with one setting, and believes no name without a proof', async () => {
-    const running = await start({ connectors: { kafka: { authorizer: true } } }, { alone: false });
+  it('has ACLs with the authorizer, and believes no name without a proof', async () => {
+    const running = await start({ connectors: { kafka: FIXTURE } }, { alone: false });
     const anonymous = await wireOf(running);
     await autoCreate(anonymous, 'a');
     await addUser(anonymous, 'ann');
@@ -358,6 +359,30 @@ describe('a broker without access rules', { timeout: 120_000 }, () => {
     await addAcls(anonymous, allow('ann', 'write', 'a'));
     expect(await write(ann, 'a')).toBe(0);
     expect((await logInWithPlain(await wireOf(running), 'ann', 'any')).errorCode).toBe(NO_LOGIN);
+  });
+
+  it('has no super user by default, and enforces a declared ACL without a switch', async () => {
+    const acl = { resourceType: 'topic', resourceName: 'a', allow: ['Write'] } as const;
+    const kafka = {
+      topics: [{ name: 'a' }],
+      // Importers mark their entries like this.
+      acls: [{ ...acl, principal: 'User:ann', optional: true }],
+    };
+    const users = ['ann', 'viewer'].map((name) => ({ name, password }));
+    const running = await start({ connectors: { kafka: { ...kafka, users } } });
+    const [ann, viewer] = [await as(running, 'ann'), await as(running, 'viewer')];
+    expect([await write(ann, 'a'), await write(viewer, 'a')]).toEqual([0, NO_TOPIC]);
+    const anonymous = await wireOf(await start({ connectors: { kafka } }));
+    expect([await write(anonymous, 'a'), await addUser(anonymous, 'bob')]).toEqual([NO_TOPIC, NO_CLUSTER]);
+  });
+
+  it('refuses an ACL for a user who is a super user only by default', async () => {
+    const users = ['fixture', 'app'].map((name) => ({ name, password }));
+    const fixture = await as(await start({ connectors: { kafka: { ...FIXTURE, users } } }), 'fixture');
+    expect(await addAcls(fixture, deny('app', 'all', 'a'), deny('other', 'all', 'a'))).toEqual([
+      ErrorCode.INVALID_REQUEST,
+      0,
+    ]);
   });
 
   it('names the setting that refuses a login, and the tool that manages its users', async () => {
@@ -387,9 +412,7 @@ describe('a broker without access rules', { timeout: 120_000 }, () => {
   it('throttles producers and consumers by their most specific quota', async () => {
     const clock = new ManualClock();
     const quotas = { users: [{ name: 'fixed', bytesPerSecond: 5 }] };
-    const wire = await wireOf(
-      await start({ quotas, connectors: { kafka: { authorizer: true } } }, { clock }),
-    );
+    const wire = await wireOf(await start({ quotas, connectors: { kafka: FIXTURE } }, { clock }));
     const records = batchOf(['x'.repeat(3000)]);
     const waited = async (response: Promise<{ throttleTimeMs: number }>) => {
       const { throttleTimeMs } = await response;

@@ -62,14 +62,17 @@ describe("Kafka's declared ACLs and quotas", () => {
   });
 
   it.each([
-    [acls({ ...ORDERS, deny: ['All'], optional: true }), 'connectors.kafka.acls have no effect'],
+    [acls({ ...ORDERS, deny: ['All'], optional: true }), "Left out Kafka's optional ACLs"],
     [quotas({ user: 'shop', producerByteRate: 1, optional: true }), 'connectors.kafka.quotas have no effect'],
-    [
-      { ...ENFORCING, CONNECTORS_KAFKA_SUPER_USERS: '', ...acls({ ...ORDERS, deny: ['All'] }) },
-      'super user by default',
-    ],
-  ])('are warned of once if they have no effect: %j', async (variables, text) => {
+  ])('are reported once if they are optional and left out: %j', async (variables, text) => {
     const { logged } = await startDev(variables);
     expect(logged.filter((line) => line.includes(text))).toHaveLength(1);
+  });
+
+  it.each(['User:shop', 'User:*'])('for %s restrict a listed user in `dev` too', async (principal) => {
+    const declared = acls({ ...ORDERS, principal, allow: ['Describe'] });
+    const { running } = await startDev({ ...ENFORCING, CONNECTORS_KAFKA_SUPER_USERS: '', ...declared });
+    const kafka = kafkaOf(running, { sasl: { mechanism: 'plain', username: 'shop', password: 'secret' } });
+    expect(await (await connected(kafka.admin())).listTopics()).toEqual(['orders']);
   });
 });

@@ -131,7 +131,6 @@ describe("the variables of Kafka's images", () => {
       { KAFKA_CFG_AUTHORIZER_CLASS_NAME: 'x' },
       "KAFKA_CFG_AUTHORIZER_CLASS_NAME: Polymq has only Kafka's standard authorizer",
     ],
-    [{ KAFKA_CFG_AUTHORIZER_CLASS_NAME: 'a.StandardAuthorizer' }, 'without KAFKA_SUPER_USERS'],
     [{ KAFKA_CONTROLLER_QUORUM_VOTERS: '1@a:1,2@b:1' }, 'joins no cluster'],
     [{ KAFKA_LISTENERS: 'localhost:9092' }, 'does not have the form NAME://host:port'],
     [

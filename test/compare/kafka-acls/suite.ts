@@ -5,12 +5,15 @@ import type { Difference, Server, Suite } from '../suite.js';
 import { generate, simpler, type Step } from './generate.js';
 import { AclSession, PASSWORD } from './session.js';
 
-const AUTHORIZER = { CONNECTORS_KAFKA_AUTHORIZER: 'true', CONNECTORS_KAFKA_USERS: `admin=${PASSWORD}` };
+const AUTHORIZER = {
+  CONNECTORS_KAFKA_AUTHORIZER: 'true',
+  CONNECTORS_KAFKA_SUPER_USERS: 'User:admin',
+  CONNECTORS_KAFKA_USERS: `admin=${PASSWORD}`,
+};
 const SETUPS = {
   authorizer: AUTHORIZER,
   everyone: {
     ...AUTHORIZER,
-    CONNECTORS_KAFKA_SUPER_USERS: 'User:admin',
     CONNECTORS_KAFKA_ALLOW_EVERYONE_IF_NO_ACL_FOUND: 'true',
   },
   secured: {

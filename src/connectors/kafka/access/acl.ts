@@ -68,13 +68,7 @@ export function aclsOf(definition: AclDefinition): Acl[] {
   return [...each(DENY, definition.deny), ...each(ALLOW, definition.allow)];
 }
 
-/** Throws INVALID_REQUEST. */
-export function requireAdministratorFor(rule: StoredRule, hasAdministrator: boolean): void {
-  if (rule.type === CLUSTER.type && !hasAdministrator)
-    throw invalid('An ACL for the cluster could lock everyone out. Set CONNECTORS_KAFKA_SUPER_USERS first.');
-}
-
-function invalid(message: string): KafkaError {
+export function invalid(message: string): KafkaError {
   return new KafkaError(ErrorCode.INVALID_REQUEST, message);
 }
 

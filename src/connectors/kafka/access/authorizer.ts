@@ -1,10 +1,16 @@
 import { type Origin, QUOTA_KIND, RULE_KIND } from '../../../core/access/resource.js';
 import { isAdministrator } from '../../kit/access/administrator.js';
 import type { Clients } from '../../kit/access/clients.js';
-import { WILDCARD, type ScramUsers, type StoredRules } from '../../kit/access/stored-access.js';
+import {
+  WILDCARD,
+  type ScramUsers,
+  type StoredRule,
+  type StoredRules,
+} from '../../kit/access/stored-access.js';
 import type { ServerContext } from '../../kit/hosting/protocol.js';
 import type { KafkaConfig } from '../config.js';
-import { USER_PREFIX } from './acl.js';
+import { CLUSTER, invalid, USER_PREFIX } from './acl.js';
+import { AUTO_SUPER_USERS, namesSuperUsers } from './config.js';
 
 /** Kafka's name for a client that has proved none. */
 export const ANONYMOUS_USER = 'ANONYMOUS';
@@ -34,7 +40,7 @@ export class Authorizer {
     this.rules = isOn ? identity.stored?.rules : undefined;
     this.standsAlone = isOn && !clients.hasRules;
     this.allowsUncovered = this.standsAlone && config.allowEveryoneIfNoAclFound;
-    this.#namesSuperUsers = config.superUsers !== '';
+    this.#namesSuperUsers = namesSuperUsers(config.superUsers);
     // A token could have the name that stands for no login.
     this.#superUsers = new Set(
       superUsersOf(config).filter((name) => name !== ANONYMOUS_USER || !identity.required),
@@ -65,9 +71,16 @@ export class Authorizer {
     return this.clients.hasRules || this.#superUsers.size > 0;
   }
 
-  /** Whether the principal is a super user only because the configuration names none. */
-  isDefaultSuperUser(principal: string): boolean {
-    return this.standsAlone && !this.#namesSuperUsers && this.#superUsers.has(principal);
+  /** Throws INVALID_REQUEST for an ACL that could lock everyone out, or that would be ignored although nobody has chosen that. */
+  requireEnforceable({ type, user }: StoredRule): void {
+    if (type === CLUSTER.type && this.allowsUncovered && !this.hasAdministrator)
+      throw invalid(
+        'An ACL for the cluster could lock everyone out. Set CONNECTORS_KAFKA_SUPER_USERS first.',
+      );
+    if (this.standsAlone && !this.#namesSuperUsers && this.#superUsers.has(user))
+      throw invalid(
+        `An ACL would not restrict ${USER_PREFIX}${user}, who is a super user by default. Name the super users in CONNECTORS_KAFKA_SUPER_USERS.`,
+      );
   }
 
   isSuperUser(principal: string, origin: Origin): boolean {
@@ -82,12 +95,17 @@ function allowsEveryone(rules: StoredRules | undefined): boolean {
 }
 
 function superUsersOf({
+  acls,
   authorizer,
   superUsers,
   allowEveryoneIfNoAclFound,
   users,
 }: KafkaConfig): readonly string[] {
-  if (superUsers === '' && authorizer && !allowEveryoneIfNoAclFound)
-    return [ANONYMOUS_USER, ...users.map(({ name }) => name)];
-  return superUsers.split(';').flatMap((principal) => principal.trim().slice(USER_PREFIX.length) || []);
+  if (superUsers !== AUTO_SUPER_USERS)
+    return superUsers.split(';').flatMap((principal) => principal.trim().slice(USER_PREFIX.length) || []);
+  if (!authorizer || allowEveryoneIfNoAclFound) return [];
+  // A declared ACL must apply to those whom it names.
+  const named = new Set(acls.map(({ principal }) => principal.slice(USER_PREFIX.length)));
+  const listed = named.has(WILDCARD) ? [] : users.map(({ name }) => name);
+  return [ANONYMOUS_USER, ...listed].filter((name) => !named.has(name));
 }

@@ -36,6 +36,13 @@ export type Operation = (typeof OPERATIONS)[number];
 /** In a quota, Kafka's word for each user or client id that has no quota of its own. */
 export const DEFAULT_ENTITY = '<default>';
 
+/** The value of `superUsers` with which a test's fixture needs no setting to create users and ACLs. */
+export const AUTO_SUPER_USERS = 'auto';
+
+export function namesSuperUsers(superUsers: string): boolean {
+  return superUsers !== '' && superUsers !== AUTO_SUPER_USERS;
+}
+
 const operations = v.optional(v.pipe(v.array(oneOf(OPERATIONS)), v.readonly()));
 
 const aclDefinition = structure({
@@ -62,7 +69,7 @@ export type QuotaDefinition = v.InferOutput<typeof quotaDefinition>;
 export const accessSettings = {
   acls: listSetting(
     aclDefinition,
-    '[ACLs](reference/kafka-acls.md#declare-them) to add at every start. A broker that enforces no ACLs does not start with one, unless it is `optional`.',
+    '[ACLs](reference/kafka-acls.md#declare-them) to add at every start. With the authorizer off, as in `dev`, the broker leaves out an `optional` one, and does not start with any other.',
     { declarations: true },
   ),
   quotas: listSetting(

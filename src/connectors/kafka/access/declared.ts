@@ -2,7 +2,7 @@
 import type { Log } from '../../../base/log.js';
 import type { DeclarationStep } from '../../kit/declaration-steps.js';
 import type { Shared } from '../shared.js';
-import { aclsOf, requireAdministratorFor, ruleOf, USER_PREFIX } from './acl.js';
+import { aclsOf, ruleOf } from './acl.js';
 import type { AclDefinition, QuotaDefinition } from './config.js';
 import { rateEntryOf } from './quota-entries.js';
 
@@ -26,25 +26,21 @@ export function accessDeclarations(parts: Parts, log: Log): readonly Declaration
     authorizer.rules !== undefined || acl.optional !== true;
   const takesQuota = ({ quota }: (typeof rates)[number]): boolean =>
     (quotas !== undefined && authorizer.scram !== undefined) || quota.optional !== true;
-  const warning = (place: string, reason: string): DeclarationStep => ({
-    place,
-    apply: async () => log.warn(`The optional entries of ${place} have no effect, because ${reason}`),
-  });
-  const unrestricted = [...new Set(config.acls.map(({ principal }) => principal))].filter((principal) =>
-    authorizer.isDefaultSuperUser(principal.slice(USER_PREFIX.length)),
-  );
+  const leftOut: DeclarationStep = {
+    place: 'connectors.kafka.acls',
+    apply: async () =>
+      log.info("Left out Kafka's optional ACLs. To enforce them, set CONNECTORS_KAFKA_AUTHORIZER=true"),
+  };
+  const unapplied: DeclarationStep = {
+    place: 'connectors.kafka.quotas',
+    apply: async () =>
+      log.warn(`The optional entries of connectors.kafka.quotas have no effect, because ${NO_ADMINISTRATOR}`),
+  };
   return [
-    ...unrestricted.map((principal) => ({
-      place: 'connectors.kafka.acls',
-      apply: async () =>
-        log.warn(
-          `The declared ACLs of ${principal} have no effect, because it is a super user by default. Set CONNECTORS_KAFKA_SUPER_USERS`,
-        ),
-    })),
     ...acls.filter(takesAcl).map(({ acl, place }) => ({ place, apply: () => addAcl(acl, parts) })),
     ...rates.filter(takesQuota).map(({ quota, place }) => ({ place, apply: () => setQuota(quota, parts) })),
-    ...(acls.every(takesAcl) ? [] : [warning('connectors.kafka.acls', NO_AUTHORIZER)]),
-    ...(rates.every(takesQuota) ? [] : [warning('connectors.kafka.quotas', NO_ADMINISTRATOR)]),
+    ...(acls.every(takesAcl) ? [] : [leftOut]),
+    ...(rates.every(takesQuota) ? [] : [unapplied]),
   ];
 }
 
@@ -52,7 +48,7 @@ async function addAcl(definition: AclDefinition, { authorizer }: Parts): Promise
   if (authorizer.rules === undefined) throw new Error(NO_AUTHORIZER);
   const rules = aclsOf(definition).map(ruleOf);
   if (rules[0] === undefined) throw new Error('it needs an operation in `allow` or `deny`');
-  requireAdministratorFor(rules[0], authorizer.hasAdministrator);
+  authorizer.requireEnforceable(rules[0]);
   for (const rule of rules) await authorizer.rules.add(rule);
 }
 

@@ -36,8 +36,8 @@ const RATE_FIELDS: Readonly<Record<string, string>> = {
 };
 
 /**
- * The value of `connectors.kafka.acls`. The entries are optional, because an import alone must not turn on the authorizer, which refuses
- * logins that the broker cannot check.
+ * The value of `connectors.kafka.acls`. The entries are optional, because `dev` leaves the authorizer off, which would refuse
+ * the logins that the broker cannot check.
  */
 export function importAcls(project: TerraformProject, notes: string[]): readonly AclDefinition[] {
   const acls: AclDefinition[] = [];

@@ -1,4 +1,5 @@
 import type { ForeignReader } from '../../kit/foreign-settings.js';
+import { namesSuperUsers } from '../access/config.js';
 import { MESSAGE_BYTES_MAX, REQUEST_BYTES_MAX, type KafkaConfig, type TopicDefinition } from '../config.js';
 import { PARTITIONS_MAX, topicNameProblem } from '../topics/names.js';
 import { readListeners } from './listeners.js';
@@ -68,12 +69,9 @@ export const readImageVariables: ForeignReader = (environment, given) => {
       listeners.map((one) => (one.protocol?.startsWith('SASL') === true ? { ...one, ...guard } : one)),
     );
   const hasOwnAdministrators =
-    given('connectors.kafka.superUsers') !== '' || asBoolean(given('connectors.kafka.authorizer')) === true;
-  readAuthorizer(
-    variables,
-    hasOwnAdministrators ? undefined : users?.names,
-    given('connectors.kafka.superUsers') !== '',
-  );
+    namesSuperUsers(given('connectors.kafka.superUsers')) ||
+    asBoolean(given('connectors.kafka.authorizer')) === true;
+  readAuthorizer(variables, hasOwnAdministrators ? undefined : users?.names);
   readTopics(variables);
   warnOfUnused(variables);
   return variables;

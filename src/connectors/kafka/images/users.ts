@@ -59,11 +59,7 @@ export function readUsers(variables: Variables, hasOwnUsers: boolean): SaslUsers
 }
 
 /** `saslUsers` is undefined if no listener has SASL, or if Polymq's own settings choose the administrators. */
-export function readAuthorizer(
-  variables: Variables,
-  saslUsers: readonly string[] | undefined,
-  hasOwnSuperUsers: boolean,
-): void {
+export function readAuthorizer(variables: Variables, saslUsers: readonly string[] | undefined): void {
   const className = variables.take('AUTHORIZER_CLASS_NAME');
   const superUsers = variables.takeList('SUPER_USERS', ';');
   const allowsEveryone = variables.take('ALLOW_EVERYONE_IF_NO_ACL_FOUND');
@@ -80,11 +76,6 @@ export function readAuthorizer(
   }
   variables.set('authorizer', 'AUTHORIZER_CLASS_NAME', true);
   if (superUsers.length > 0) variables.set('superUsers', 'SUPER_USERS', superUsers.join(';'));
-  else if (!hasOwnSuperUsers && allowsEveryone?.toLowerCase() !== 'true')
-    variables.warn(
-      'AUTHORIZER_CLASS_NAME',
-      'without KAFKA_SUPER_USERS, no ACL restricts the users of the configuration or the clients without a login',
-    );
   if (allowsEveryone !== undefined)
     variables.set('allowEveryoneIfNoAclFound', 'ALLOW_EVERYONE_IF_NO_ACL_FOUND', allowsEveryone);
 }

@@ -34,7 +34,11 @@ it.skipIf(javaWithKafka() === undefined)(
   "serves Kafka's admin tools behind a SCRAM login",
   { timeout: 300_000 },
   async () => {
-    const kafka = { authorizer: true, users: [{ name: 'alice', password: 'secret' }] };
+    const kafka = {
+      authorizer: true,
+      superUsers: 'User:alice',
+      users: [{ name: 'alice', password: 'secret' }],
+    };
     const server = await startServer({ connectors: ['kafka'], config: { connectors: { kafka } } });
     const folder = temporaryFolder();
     onTestFinished(async () => {

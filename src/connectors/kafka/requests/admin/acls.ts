@@ -1,13 +1,6 @@
 import { Slice } from '../../../../base/slices.js';
 import type { StoredRule } from '../../../kit/access/stored-access.js';
-import {
-  aclOf,
-  compileFilter,
-  formatRule,
-  requireAdministratorFor,
-  ruleOf,
-  type ShownAcl,
-} from '../../access/acl.js';
+import { aclOf, compileFilter, formatRule, ruleOf, type ShownAcl } from '../../access/acl.js';
 import { failureOf } from '../../session/failures.js';
 import type { Handler, Handlers } from '../../session/handler.js';
 import { mapInSlices } from '../../session/lists.js';
@@ -49,7 +42,7 @@ const describeAcls: Handler<'DescribeAcls'> = {
 const createAcls: Handler<'CreateAcls'> = {
   versions: [0, 3],
   async handle({ creations }, call) {
-    const { rules, hasAdministrator } = call.shared.authorizer;
+    const { rules } = call.shared.authorizer;
     if (rules === undefined) return { results: creations.map(() => NO_ACLS) };
     const run = administering(call);
     // Denials go first, so that nobody has more rights in between than before and after.
@@ -57,7 +50,7 @@ const createAcls: Handler<'CreateAcls'> = {
     const results = await mapInSlices(ordered, (acl) =>
       run(async () => {
         const rule = ruleOf(acl);
-        requireAdministratorFor(rule, hasAdministrator);
+        call.shared.authorizer.requireEnforceable(rule);
         await rules.add(rule);
         call.client.noteChange('CreateAcls', formatRule(rule), 'user');
       }),
