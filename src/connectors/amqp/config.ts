@@ -145,10 +145,7 @@ export const amqpConfigSchema = v.object({
   ),
   // RabbitMQ's image turns this off too, because a container's clients never come from its loopback.
   guestLoopbackOnly: inDev(
-    switchSetting(
-      'Let a user `guest` from uploaded definitions log in only from a loopback address, as RabbitMQ does.',
-      true,
-    ),
+    switchSetting("Let AMQP's user `guest` log in only from a loopback address, as RabbitMQ does.", true),
     false,
   ),
   // A shovel in a copy of production's definitions would move production's messages into a developer's memory store.

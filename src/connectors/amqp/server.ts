@@ -127,7 +127,15 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     const topology = cluster?.topology ?? new Topology(parts);
     const local = new LocalAccess(broker, context.credentials);
     const { guestLoopbackOnly } = config;
-    const importedUsers = new ImportedUsers({ local, identity, clients, broker, guestLoopbackOnly });
+    const importedUsers = new ImportedUsers({
+      local,
+      identity,
+      clients,
+      broker,
+      guestLoopbackOnly,
+      clock: context.clock,
+      log: context.log,
+    });
     this.#cluster = cluster;
     this.#local = local;
     this.#delays = new DelayQueues(

@@ -1,6 +1,7 @@
 import { Socket } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { startServer, urlOf } from '../../support/broker/server.js';
+import { attempt, ENTRANCES } from './entrances.js';
 
 const FILE = { users: ['ops', 'guest'].map((name) => ({ name, password: name, tags: 'administrator' })) };
 const SECURED = { enable: true, users: [{ name: 'root', password: 'root-secret', admin: true }] };
@@ -15,8 +16,9 @@ function pretendRemote() {
 }
 
 it.each([
-  ['configuration', true, 200],
-  ['guest:guest', true, 200],
+  ['configuration', true, 401],
+  ['configuration', false, 200],
+  ['guest:guest', true, 401],
   ['ops:ops', true, 401],
   ['ops:ops', false, 200],
   ['root:root-secret', false, 401],
@@ -59,4 +61,65 @@ it.each([
     expect(await call('guest:guest', `${api}/users`)).toBe(200);
   },
   60_000,
+);
+
+const GUEST = { name: 'guest', password: 'guest', token: 'guest', signingKey: 'guest' };
+const OPS = { name: 'ops', password: 'ops', token: 'ops', signingKey: 'ops' };
+const listed = [GUEST, OPS].map(({ name, password }) => ({ name, password }));
+const permissions = FILE.users.map(({ name }) => ({
+  user: name,
+  vhost: '/',
+  configure: '.*',
+  write: '.*',
+  read: '.*',
+}));
+
+// In the cluster's suite, a node forwards these connections.
+it.each<[string, object, object?]>([
+  ['the list of users', { users: listed }],
+  [
+    'the list of a broker with users',
+    { users: listed },
+    { users: listed.map(({ name }) => ({ name, admin: true })) },
+  ],
+  ['the initial password', { initialPassword: 'guest', users: listed.slice(1) }],
+  ["the configuration's definitions", { inlineDefinitions: [{ ...FILE, permissions }] }],
+  ['the creation of the first user', {}],
+])(
+  'a guest from %s stays on loopback at every entrance',
+  async (source, amqp, authentication) => {
+    const management = { managementEnable: true, managementPort: 0, webSocketEnable: true, webSocketPort: 0 };
+    const server = await startServer({
+      connectors: ['amqp', 'service-bus'],
+      config: {
+        connectors: { amqp: { ...management, ...amqp }, stomp: { enable: true, webSocketEnable: true } },
+        ...(authentication && { authentication }),
+      },
+    });
+    onTestFinished(() => server.stop(0));
+    if (source.includes('first user'))
+      for (const [path, body] of [
+        ['users/ops', { password: 'ops', tags: 'administrator' }],
+        ['permissions/%2F/ops', permissions[0]],
+      ] as const)
+        await fetch(`${urlOf(server, 'amqp-management')}/api/${path}`, {
+          method: 'PUT',
+          headers: {
+            authorization: `Basic ${btoa('guest:guest')}`,
+            'content-type': 'application/json',
+            connection: 'close',
+          },
+          body: JSON.stringify(body),
+        });
+    const entrances = ENTRANCES.filter(({ name }) => /^(AMQP|STOMP)/.test(name));
+    const outcomesOf = async (person: typeof GUEST, tried = entrances) => [
+      ...new Set(await Promise.all(tried.map((one) => attempt(server, one, person)))),
+    ];
+    expect(await outcomesOf(GUEST)).toEqual(['in']);
+    pretendRemote();
+    expect(await outcomesOf(OPS)).toEqual(['in']);
+    const otherDialect = ENTRANCES.filter(({ name }) => name === "Service Bus on AMQP's port");
+    expect(await outcomesOf(GUEST, [...entrances, ...otherDialect])).toEqual(['refused']);
+  },
+  120_000,
 );

@@ -1,9 +1,13 @@
+import type { Clock } from '../../../base/clock.js';
+import type { Log } from '../../../base/log.js';
+import { logRefusal } from '../../../base/refusal-log.js';
 import { ACCESSES, RESOURCE_KINDS, type Origin } from '../../../core/access/resource.js';
 import type { BrokerView } from '../../../core/broker-api.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { isLoopbackHost } from '../../../transport/net/loopback.js';
 import type { Clients } from '../../kit/access/clients.js';
 import type { Identity as LoginService } from '../../kit/access/identity.js';
+import { GUEST } from '../config.js';
 import { clientFor, type Credentials } from './access-policy.js';
 import type { Identity, KnownUser } from '../model/clients.js';
 import type { LocalAccess } from './local-access.js';
@@ -19,6 +23,8 @@ interface Parts {
   readonly clients: Clients;
   readonly broker: BrokerView;
   readonly guestLoopbackOnly: boolean;
+  readonly clock: Clock;
+  readonly log: Log;
 }
 
 /** Whether an imported user has logged in to a broker with users of its own. RabbitMQ's permissions then replace the access rules. */
@@ -69,15 +75,19 @@ export class ImportedUsers {
     return found && { ...found, principal: user + MARK };
   }
 
-  /** RabbitMQ's `loopback_users` is not in its definitions, so its default applies. */
-  isRemoteGuest(found: KnownUser, origin: Origin): boolean {
-    const { identity, local, guestLoopbackOnly } = this.#parts;
-    const { user } = found;
-    if (user !== 'guest' || !local.needsPermissions(user) || (identity.required && !isImported(found)))
-      return false;
-    const imported = local.user(user)?.imported;
-    const isRestricted = imported === 'open' ? guestLoopbackOnly : imported !== undefined;
-    return isRestricted && !isLoopbackHost(origin.address);
+  /** RabbitMQ's `loopback_users` is not in its definitions, so its default applies, wherever the connector's `guest` has come from. */
+  refusesGuest({ user }: KnownUser, origin: Origin): boolean {
+    const { local, guestLoopbackOnly } = this.#parts;
+    const guest = user === GUEST ? local.user(user) : undefined;
+    if (guest === undefined || isLoopbackHost(origin.address)) return false;
+    // The setting is for a container in a test, and not for the users of a production broker.
+    if (!guestLoopbackOnly && guest.imported !== 'migrated' && guest.imported !== 'secured') return false;
+    logRefusal(
+      this.#parts,
+      'CONNECTORS_AMQP_GUEST_LOOPBACK_ONLY',
+      `the user 'guest' may log in only from this machine, and not from ${origin.address}. Create another user for that client`,
+    );
+    return true;
   }
 
   /** RabbitMQ's permissions do not reach through an alias, which may lead to any channel. */

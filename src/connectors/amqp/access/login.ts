@@ -7,7 +7,7 @@ import type { Credentials } from './access-policy.js';
 import type { Identity } from '../model/clients.js';
 import type { LocalAccess } from './local-access.js';
 import { isOutage } from '../../../core/errors.js';
-import type { ImportedUsers } from './imported-users.js';
+import { isImported, type ImportedUsers } from './imported-users.js';
 
 /** The protocol in the origin of a connection to the port that other connectors share. */
 export const SHARED_PORT = 'amqp';
@@ -41,7 +41,10 @@ export function checkLogin(
     found ??= { user, principal: user, tags: [] };
   } else if (local.enforced || port?.secretOf(user, credentials.password) !== undefined)
     found = local.login(credentials);
-  if (found === undefined || importedUsers?.isRemoteGuest(found, origin) === true)
+  // With the broker's own logins, a certificate names one of the broker's users, unless it stands for an imported one.
+  const isOwnUser =
+    !identity.required || credentials.mechanism !== 'EXTERNAL' || (found !== undefined && isImported(found));
+  if (found === undefined || (isOwnUser && importedUsers?.refusesGuest(found, origin) === true))
     return identity.attempts?.failed(user, countedOrigin(credentials, origin)).then(() => undefined);
   identity.attempts?.succeeded(user, origin);
   return { ...found, origin };

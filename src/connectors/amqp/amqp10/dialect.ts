@@ -14,6 +14,7 @@ import { readPlain } from '../../../transport/amqp10/sasl.js';
 import { openAnswerOf } from '../../../transport/amqp10/sharing/greeting.js';
 import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
 import { peerNameOf } from '../../../transport/net/tls-gate.js';
+import { GUEST } from '../config.js';
 import type { Credentials } from '../access/access-policy.js';
 import { AMQP_LIMITS } from '../config.js';
 import type { ConnectionContext } from '../connection/context.js';
@@ -32,7 +33,6 @@ import type { LoginDeadline } from '../../kit/hosting/login-deadline.js';
 import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
 
 /** As in RabbitMQ, a client without credentials is this user, with this password. */
-const GUEST = 'guest';
 const NAME_CHARACTERS_MAX = 255;
 const PROTON_C_CHANNEL_MAX = 32_767;
 /** RabbitMQ's own clients refuse these addresses. */

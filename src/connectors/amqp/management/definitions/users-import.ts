@@ -1,6 +1,5 @@
 import { isObject } from '../../../../base/json.js';
 import type { Table } from '../../../../input/schemas/read.js';
-import { isLoopbackHost } from '../../../../transport/net/loopback.js';
 import { clientFor } from '../../access/access-policy.js';
 import type { UserRecord } from '../../access/local-access.js';
 import type { Api } from '../api.js';
@@ -81,10 +80,6 @@ export class UsersImport {
     this.#audit(user);
     if (imported !== 'secured' && context.importedUsers.standing === 'secured')
       this.#skip('user', item, user.name, DORMANT);
-    else if (imported === undefined && user.name === 'guest' && context.config.guestLoopbackOnly)
-      context.log.warn(
-        "The user 'guest' of the RabbitMQ definitions can log in from other machines. Remove it if no client needs it",
-      );
   }
 
   #audit({ name, tags }: UserRecord): void {
@@ -95,15 +90,12 @@ export class UsersImport {
 
   /** The configuration is imported at every start, also after an upgrade, so it neither gives a new kind of login nor takes one away. */
   #markOf(name: string): UserRecord['imported'] {
-    const { identity, via } = this.#caller;
+    const { via } = this.#caller;
     const { context, users } = this.#api;
     const before = users.user(name)?.imported;
     if (via === 'configuration') return before === 'secured' ? 'open' : before;
     if (context.importedUsers.standing === 'secured') return 'secured';
-    if (via === 'migration' || before === 'migrated') return 'migrated';
-    // A script that uploads to a container as `guest` must not lock itself out.
-    const isOwnUpload = identity.user === name && !isLoopbackHost(identity.origin.address);
-    return isOwnUpload ? undefined : 'open';
+    return via === 'migration' || before === 'migrated' ? 'migrated' : 'open';
   }
 
   #accepts(kind: Skipped['kind'], item: Table, name: string): boolean {
