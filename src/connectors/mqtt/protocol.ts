@@ -61,7 +61,6 @@ function createServer(config: MqttConfig, context: ServerContext): ProtocolServe
       traffic: parts.traffic,
       replays: services.replays,
       systemTopics: services.systemTopics,
-      strict: context.strict,
       users: new Logins(context.identity, context.credentials),
       hasRules: context.clients.hasRules,
       onSubscribing: (filters) => context.bridge?.exchange?.onSubscribing?.(filters),

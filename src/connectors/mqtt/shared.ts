@@ -3,7 +3,6 @@ import type { Counters, Traffic } from './counters.js';
 import type { Services } from './services.js';
 import type { Writer } from './store/writer.js';
 import type { Logins } from '../kit/access/logins.js';
-import type { StrictMode } from '../../core/strict/strict-mode.js';
 
 /** What all connections have in common. */
 export interface Shared extends Pick<Services, 'mapping' | 'wills' | 'subscriptions' | 'sessions'> {
@@ -14,7 +13,6 @@ export interface Shared extends Pick<Services, 'mapping' | 'wills' | 'subscripti
   readonly systemTopics: Pick<Services['systemTopics'], 'sendTo'>;
   readonly publisher: Pick<Services['publisher'], 'grantTo' | 'publishForClient'>;
   readonly writer: Pick<Writer, 'forget'>;
-  readonly strict: StrictMode;
   readonly users: Logins;
   readonly hasRules: boolean;
   /** Waits until a running migration forwards the old broker's messages for these filters. */

@@ -198,9 +198,9 @@ describe('a broker with users', { timeout: 120_000 }, () => {
     await as(server(), 'inside');
   });
 
-  it("leaves the rights of another protocol's user of the same name as they are", async () => {
+  it("leaves the login of another protocol's user of the same name as it is, and gives it no right", async () => {
     await addUser(await as(server(), 'root'), 'pump');
-    await (await device('pump')).publishAsync('a', 'x', { qos: 1 });
+    await expect((await device('pump')).publishAsync('a', 'x', { qos: 1 })).rejects.toThrow('Not authorized');
   });
 
   it('applies a denial on every port, but never to an administrator', async () => {

@@ -1,14 +1,15 @@
 import { once } from 'node:events';
+import { connect } from 'amqplib';
 import { generate, type IConnectPacket, type IPublishPacket, type Packet } from 'mqtt-packet';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.js';
-import { startServer, type ServerOptions } from '../../support/broker/server.js';
+import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.js';
 import { RawMqtt } from '../../support/protocol-helpers/mqtt-wire.js';
 
 async function start(config: ServerOptions['config'] = {}, options: ServerOptions = {}) {
   const running = await startServer({ connectors: ['mqtt'], alone: true, config, ...options });
   onTestFinished(() => running.stop(0));
-  return { open: RawMqtt.open.bind(RawMqtt, running.address('mqtt').port) };
+  return { open: RawMqtt.open.bind(RawMqtt, running.address('mqtt').port), running };
 }
 
 const MQTT_3_1 = { protocolId: 'MQIsdp', protocolVersion: 3 } as const;
@@ -80,13 +81,40 @@ describe('the $SYS topics', () => {
     await client.expect({ payload: '2', retain: false });
   });
 
-  it.each([
-    [false, 0x10],
-    [true, 0x87],
-  ])("with strict mode %s, answer a client's publish with %i", async (enable, reason) => {
-    const client = await (await start({ strict: { enable } })).open();
-    expect(await client.publish('$SYS/broker/uptime', 'x')).toBe(reason);
+  it("refuse a client's message, retained message and will, but take a bridge's state", async () => {
+    const { open } = await start();
+    const client = await open();
+    for (const retain of [false, true])
+      expect(await client.publish('$SYS/broker/uptime', 'x', { retain })).toBe(0x87);
     expect(await client.publish('$SYS/broker/connection/edge/state', '1')).toBe(0x10);
+    const will = { topic: '$SYS/broker/uptime', payload: Buffer.from('x') };
+    expect((await open({ will })).connack).toMatchObject({ reasonCode: 0x87 });
+  });
+
+  it('take nothing from the admin API, a route or the exchange', async () => {
+    const config = { connectors: { mqtt: { exchange: 'amq.topic' } } };
+    const { open, running } = await start(config, { connectors: ['mqtt', 'amqp', 'native'] });
+    const post = async (path: string, body: object): Promise<string> => {
+      const headers = { 'content-type': 'application/json' };
+      const url = `${urlOf(running, 'api')}/api/v1/${path}`;
+      return (await fetch(url, { method: 'POST', headers, body: JSON.stringify(body) })).text();
+    };
+    const subscriber = await open();
+    await subscriber.subscribe('$SYS/forged');
+    await subscriber.subscribe('last');
+    await post('resources/native-queue', { name: 'jobs' });
+    const refusals = await Promise.all([
+      post('resources/mqtt-retained', { name: '$SYS/forged', payload: 'x' }),
+      post(`queues/${encodeURIComponent('mqtt.$SYS/forged')}/publish`, { body: 'x' }),
+      post('resources/route', { name: 'forge', from: 'jobs', to: 'mqtt.$SYS/forged' }),
+    ]);
+    for (const refusal of refusals) expect(refusal).toMatch(/belongs? to the broker/);
+    const amqp = await connect(`amqp://127.0.0.1:${running.address('amqp').port}`);
+    const channel = await amqp.createConfirmChannel();
+    for (const key of ['$SYS.forged', 'last']) channel.publish('amq.topic', key, Buffer.from(key));
+    await channel.waitForConfirms();
+    await amqp.close();
+    await subscriber.receive({ topic: 'last' });
   });
 });
 

@@ -7,7 +7,7 @@ import { applyOutcome, type Outcome } from '../../kit/delivery/outcome.js';
 import { formatBytes, NO_BODY } from '../../kit/portable/message.js';
 import type { InboxReader } from '../../kit/topic-bridge.js';
 import { expiryOf } from '../messages/message.js';
-import { fromPortable, isTopic } from '../messages/portable.js';
+import { fromPortable, isOpenTopic } from '../messages/portable.js';
 import type { Parts } from '../parts.js';
 import type { Publisher } from '../publishing/publisher.js';
 import type { Limits } from '../store/queues.js';
@@ -28,7 +28,7 @@ const NO_TOPIC: Outcome = {
   report: {
     event: 'dropped',
     dropReason: 'undeliverable',
-    reason: 'it has no routing key that is valid as an MQTT topic',
+    reason: 'it has no routing key that is an MQTT topic to which a client may publish',
   },
 };
 
@@ -63,7 +63,7 @@ export class Inbox {
     }
     if (this.#isOn) {
       await this.#create().catch((error: unknown) => warn(FAILED, error));
-      this.#answerWith((topic) => isTopic(topic) && tree.match(topic).length > 0);
+      this.#answerWith((topic) => isOpenTopic(topic) && tree.match(topic).length > 0);
     }
     this.#consume(read);
   }
@@ -92,7 +92,7 @@ export class Inbox {
     bridge.hasSubscribers = hasSubscribers;
     bridge.filters = () => tree.filters();
     bridge.queuesOf = (topic) =>
-      isTopic(topic) ? this.#publisher.queuingSubscribers(topic, 2).map(({ channel }) => channel) : [];
+      isOpenTopic(topic) ? this.#publisher.queuingSubscribers(topic, 2).map(({ channel }) => channel) : [];
     tree.onFiltersChange = () => exchange.subscribersChanged();
     exchange.subscribersChanged();
   }
@@ -157,7 +157,7 @@ export class Inbox {
     const { message: stored, expiresAt: deadline } = delivery;
     const bridged = read(stored);
     const topic = formatBytes(bridged?.key ?? NO_BODY);
-    if (bridged === undefined || !isTopic(topic)) return NO_TOPIC;
+    if (bridged === undefined || !isOpenTopic(topic)) return NO_TOPIC;
     const now = context.clock.now();
     const seconds = deadline === 0 ? undefined : (deadline - now) / 1000;
     const expiresAt = Math.round(expiryOf(seconds, config.capabilities.maxMessageExpirySeconds, now));

@@ -1,7 +1,7 @@
 import type { RegistryView } from '../../../core/registry/types.js';
 import type { MqttConfig } from '../config.js';
 import { isOrdinary } from '../kubemq/topics.js';
-import { isTopic } from '../messages/portable.js';
+import { isOpenTopic } from '../messages/portable.js';
 import type { SessionRecord } from '../sessions/session.js';
 import type { ShareRecord } from '../sessions/shares.js';
 import { recordsWith } from '../store/queues.js';
@@ -27,7 +27,7 @@ export function storedSubscribers(config: MqttConfig, registry: RegistryView): (
       tree = new FilterTree();
       for (const filter of lastingFilters(config, registry)) tree.set(filter, undefined, undefined);
     }
-    return isTopic(topic) && tree.match(topic).length > 0;
+    return isOpenTopic(topic) && tree.match(topic).length > 0;
   };
 }
 

@@ -3,6 +3,7 @@ import { bufferOf } from '../../../base/bytes.js';
 import type { Origin, StoredMessage } from '../../../core/message.js';
 import { tagsWithHeaders } from '../../kit/portable/metadata-headers.js';
 import { topicProblem, textProblem } from '../topics/filters.js';
+import { isReserved } from '../topics/reserved.js';
 import { FIELD_BYTES_MAX, Fields, withValidCharacters } from '../wire/fields.js';
 import { NO_BYTES, type Qos } from '../wire/packets.js';
 import { encodeProperties, type UserProperty } from '../wire/properties.js';
@@ -93,7 +94,7 @@ export function copyOf(stored: StoredMessage, topic: string): Copy {
   if (origin?.protocol === ORIGIN_PROTOCOL) return readOrigin(origin.bytes, body);
   const tags = new Map(tagsWithHeaders(stored, ([name]) => name !== TOPIC_TAG));
   const chosen = tags.get(TOPIC_TAG) ?? '';
-  const hasTopic = textProblem(chosen, topicProblem) === undefined;
+  const hasTopic = textProblem(chosen, topicProblem) === undefined && !isReserved(chosen);
   if (hasTopic) tags.delete(TOPIC_TAG);
   return {
     topic: hasTopic ? chosen : topic,

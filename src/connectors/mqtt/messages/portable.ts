@@ -10,12 +10,18 @@ import {
 } from '../../kit/portable/message.js';
 import type { PortableReader } from '../../kit/resources/route-endpoints.js';
 import { textProblem, topicProblem } from '../topics/filters.js';
+import { isReserved } from '../topics/reserved.js';
 import { FIELD_BYTES_MAX, withValidCharacters } from '../wire/fields.js';
 import { encodeProperties, readForwarded } from '../wire/properties.js';
 import { ORIGIN_PROTOCOL, readOrigin, userPropertiesOf, type Message } from './message.js';
 
 export function isTopic(text: string): boolean {
   return textProblem(text, topicProblem) === undefined;
+}
+
+/** Whether a message of another protocol can be published with this text as its topic. */
+export function isOpenTopic(text: string): boolean {
+  return isTopic(text) && !isReserved(text);
 }
 
 export function toPortable({ topic, payload, qos, forwarded }: Message, own?: Origin): PortableMessage {

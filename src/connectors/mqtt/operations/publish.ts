@@ -10,7 +10,7 @@ import { encodeAcknowledgement } from '../wire/encode.js';
 import type { Publish } from '../wire/packets.js';
 import { MqttError, REASON } from '../wire/reasons.js';
 import type { PublishGrant } from '../../../core/access/grants.js';
-import { checkSystemTopic } from '../publishing/system-topics.js';
+import { requireUnreserved } from '../topics/reserved.js';
 import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.js';
 import { refusalCauseOf, type RefusalCause } from '../../../transport/publishes/refusal-causes.js';
 
@@ -76,6 +76,12 @@ function passOn(peer: Peer, packet: Publish, recorded: RecordedPublish): void {
       shared.writer.forget(session.stateKey('received', packetId), answer);
     else answer();
   };
+  try {
+    requireUnreserved(message.topic);
+  } catch (error) {
+    done(error, false);
+    return;
+  }
   const mapped = shared.mapping?.publish(peer, message, state);
   if (mapped !== undefined)
     return void mapped.then(
@@ -85,7 +91,6 @@ function passOn(peer: Peer, packet: Publish, recorded: RecordedPublish): void {
   let grant: PublishGrant;
   try {
     grant = shared.publisher.grantTo(client, message.topic);
-    checkSystemTopic(shared.strict, message.topic);
   } catch (error) {
     done(error, false);
     return;

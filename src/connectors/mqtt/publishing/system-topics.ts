@@ -1,15 +1,11 @@
 import { residentBytes } from '../../../base/memory/usage.js';
 import { realTime, type Timer } from '../../../base/clock.js';
 import { inSlices } from '../../../base/slices.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { StrictMode } from '../../../core/strict/strict-mode.js';
 import type { Parts } from '../parts.js';
 import type { Link } from '../sessions/link.js';
 import type { Sessions } from '../sessions/sessions.js';
 import type { Shares } from '../sessions/shares.js';
-import { MQTT_POINTS } from '../strict-points.js';
 import { matcherOf } from '../topics/filters.js';
-import { topicChannel } from '../topics/names.js';
 import { NO_BYTES } from '../wire/packets.js';
 import { DirectCopy } from './copies.js';
 import { subscriptionsFor, type Subscription } from './subscriber.js';
@@ -19,19 +15,6 @@ const PREFIX = '$SYS/broker/';
 /** Mosquitto's default `sys_interval`. */
 const INTERVAL_MS = 10_000;
 const LOAD_MINUTES = [1, 5, 15];
-
-const isBridgeState = matcherOf(`${PREFIX}connection/+/state`);
-
-/** For a topic that a client publishes to. */
-export function checkSystemTopic(strict: StrictMode, topic: string): void {
-  if (!topic.startsWith(ROOT) || isBridgeState(topic)) return;
-  strict.hit(
-    MQTT_POINTS['mqtt-system-topic'],
-    topicChannel(topic),
-    `A client publishes to '${topic}', which belongs to the broker.`,
-    (problem) => new BrokerError('forbidden', problem),
-  );
-}
 
 /**
  * Mosquitto's `$SYS/broker` topics. They go straight to connected subscribers with QoS 0, and are neither stored, traced nor routed. The

@@ -9,6 +9,7 @@ import type { Publisher } from './publisher.js';
 import type { Subscriber } from './subscriber.js';
 import type { Client } from '../../../core/access/gatekeeper.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
+import { requireUnreserved } from '../topics/reserved.js';
 import { MQTT_RIGHTS } from '../topics/declarations.js';
 import { NO_HOST } from '../../../core/access/resource.js';
 
@@ -131,6 +132,7 @@ export class Wills {
 
   /** Throws unless the client may publish a will to the topic. */
   requireAllowed(client: Client, topic: string): void {
+    requireUnreserved(topic);
     if (this.#mapping?.checkWill(client, topic) !== true)
       requireNeeds(client, MQTT_RIGHTS.connect.each.will, topic);
   }

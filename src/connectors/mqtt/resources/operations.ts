@@ -20,6 +20,7 @@ import {
 import { refuseProblem } from '../errors.js';
 import { NO_IDS, type Message, ORIGIN_PROTOCOL } from '../messages/message.js';
 import { pack } from '../messages/packed.js';
+import { requireUnreserved } from '../topics/reserved.js';
 import { readPortable, isTopic } from '../messages/portable.js';
 import type { Services } from '../services.js';
 import { requireUsableFilter } from '../topics/usable-filter.js';
@@ -251,6 +252,7 @@ function portableWriter(services: Services, { senderId: clientId }: WriterReques
     holds,
     takesAttribute: ({ name, value }) => isValidText(name) && isValidText(value),
     prepare(given, { resource, note }) {
+      requireUnreserved(resource.id);
       const message = checkedMessage(services, resource.id, given);
       const id = parts.context.ids.uuid();
       return {

@@ -13,6 +13,7 @@ import { expiryOf, TOPIC_TAG, type Message } from '../messages/message.js';
 import { fromPortable } from '../messages/portable.js';
 import type { Services } from '../services.js';
 import { textProblem, topicProblem } from '../topics/filters.js';
+import { requireUnreserved } from '../topics/reserved.js';
 import { FIELD_BYTES_MAX, isValidText } from '../wire/fields.js';
 import type { Qos } from '../wire/packets.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
@@ -81,6 +82,8 @@ export function messageOf(services: Services, topic: string, given: AdminMessage
     portable,
     expiry === undefined ? undefined : Number(expiry),
   );
+  // A client of an earlier release may have left a retained message there, which an empty one deletes.
+  if (retain === 'false' || message.payload.length > 0) requireUnreserved(topic);
   return { ...message, qos: Number(qos) as Qos, retain: retain === 'true' };
 }
 

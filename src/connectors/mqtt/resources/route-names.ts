@@ -2,6 +2,7 @@
 import { unescape } from 'node:querystring';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { filterProblem, parseFilter, textProblem, topicProblem } from '../topics/filters.js';
+import { isReserved } from '../topics/reserved.js';
 import {
   SESSION_PREFIX,
   SHARE_PREFIX,
@@ -20,6 +21,7 @@ export function nameProblem(channel: ChannelName, side: 'source' | 'target'): st
   const { group, filter } = parseFilter(topic);
   if (side === 'source' && group !== undefined)
     return `is a shared subscription. Its name in a route is '${shareChannel(group, filter)}'`;
+  if (side === 'target' && isReserved(topic)) return 'is under $SYS, which belongs to the broker';
   return textProblem(topic, side === 'source' ? filterProblem : topicProblem);
 }
 

@@ -37,7 +37,6 @@ export const STRICT_POINT_NAMES: readonly string[] = [
   'kafka-repeated-partition',
   'kafka-software-name',
   'kafka-uncompressed-size',
-  'mqtt-system-topic',
   'pubsub-ack-request-size',
   'pubsub-avro-omitted-field',
   'pubsub-detached',
