@@ -167,6 +167,7 @@ export class SingleNodeRoot implements Instance, RunningBroker {
         await this.#serving.security.recordIsolation(this.#broker, this.#isNewStore ? 'new' : 'used');
         await this.#rehearse(definitions);
         this.#serving.serve(this.#broker);
+        await this.#serving.security.recordDeclaredUsers(this.#broker);
         await this.#serving.memory.whileStarting(() => this.#serving.setAliases());
       },
       stop: async () => this.#broker?.close(),

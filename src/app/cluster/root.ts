@@ -375,6 +375,7 @@ export class ClusterRoot implements Instance, RunningBroker {
     const isNew =
       this.#membership.hasFoundNewCluster && broker.queues('').length + broker.logs('').length === 0;
     await serving.security.recordIsolation(broker, isNew ? 'new' : 'used');
+    await serving.security.recordDeclaredUsers(broker);
     await serving.setAliases();
     await this.#membership.releasePorts();
     // The clients that have waited for this node must not publish before the declared routes exist.

@@ -39,6 +39,7 @@ export function followConfig({
     if (hasChanged && served !== undefined) {
       security.warnOfHiddenUsers(served);
       security.warnOfListedStrangers();
+      await security.recordDeclaredUsers(served);
     }
     return hasChanged;
   };

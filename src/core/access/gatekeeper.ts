@@ -52,6 +52,8 @@ export interface Client {
   reaches(prefix: string): boolean;
   /** Whether the broker has users, this is none of them, and no rule gives it a right. */
   isRemoved(): boolean;
+  /** 0 for the first user of this name, and more for each user who has got the name after a removal. */
+  generation(): number;
   /** Tells the audit log that the client has changed a resource or a user. `broker` reports its own changes. Never pass a secret. */
   noteChange(action: string, resource: string, type?: 'user'): void;
   /** Tells the audit log that the client has read messages or secrets other than as their consumer. */
@@ -156,6 +158,7 @@ export class OpenGate implements Gatekeeper {
       joinGroup: ({ group }) => group,
       reaches: () => true,
       isRemoved: () => false,
+      generation: () => 0,
       noteRefusal: () => undefined,
       noteChange: () => undefined,
       noteRead: () => undefined,
@@ -346,6 +349,10 @@ export class GatedClient implements Client {
 
   isRemoved(): boolean {
     return this.#gate.policy.knows?.(this.principal) !== true && !this.reaches('');
+  }
+
+  generation(): number {
+    return this.#gate.policy.generationOf?.(this.clientId) ?? 0;
   }
 
   noteRefusal(requirement: Requirement, action?: string): void {

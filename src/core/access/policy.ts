@@ -66,6 +66,8 @@ export interface Policy {
   grantsOf(clientId: string): Pick<ClientGrants, 'of' | 'reaches'>;
   /** Whether the name stands for somebody even if it has no right. Absent: no name does. */
   knows?(clientId: string): boolean;
+  /** See `Client.generation`. Absent: every name has its first user. */
+  generationOf?(name: string): number;
 }
 
 /** A compiled set of rules. Anything that no rule allows is refused. */

@@ -19,10 +19,18 @@ export const ADMINISTRATION = 'polymq.admin' as ChannelName;
 export const USER_KIND = 'polymq.user';
 export const RULE_KIND = 'polymq.access-rule';
 export const QUOTA_KIND = 'polymq.quota';
+/** Which of the users that have had a name is the present one. */
+export const GENERATION_KIND = 'polymq.user-generation';
 /** What the store records about the isolation of its users. */
 export const ISOLATION_KIND = 'polymq.isolation';
 /** No access rule opens these kinds, and a test's reset leaves them alone. */
-export const SECURITY_KINDS: readonly string[] = [USER_KIND, RULE_KIND, QUOTA_KIND, ISOLATION_KIND];
+export const SECURITY_KINDS: readonly string[] = [
+  USER_KIND,
+  RULE_KIND,
+  QUOTA_KIND,
+  GENERATION_KIND,
+  ISOLATION_KIND,
+];
 
 /** An access that an operation needs. */
 export interface Requirement {

@@ -35,6 +35,7 @@ import type { Change } from '../../core/registry/types.js';
 import { routesFrom } from '../../core/queue-state.js';
 import type { Broker } from '../../core/broker-api.js';
 import { BATCH } from './endpoints.js';
+import { ownerOf } from '../../core/access/owner.js';
 
 const ROUTES_MAX = 1_000;
 
@@ -128,7 +129,7 @@ async function storeRoute(
     createdAt: isSameSource ? before.createdAt : clock.now(),
     firstName: before?.firstName ?? former?.definition.name,
     definition,
-    owner: gate.enabled ? client?.principal : undefined,
+    owner: gate.enabled && client !== undefined ? ownerOf(client) : undefined,
     isDeclared: client === undefined || before?.isDeclared,
     isPausedByClient: isPausedByClient || undefined,
     ...(before && keptBy(parts, before, definition)),

@@ -11,6 +11,7 @@ import type { RouteDefinition } from './definition.js';
 import type { RouteParts } from './parts.js';
 import type { RouteRecord } from './records.js';
 import { resolvedKind, sourceKindOf } from '../../connectors/kit/resources/route-records.js';
+import { clientOfOwner, isFormerUser } from '../../core/access/owner.js';
 
 /** The characters of each end in a route's default name. */
 const END_CHARS_MAX = 56;
@@ -110,9 +111,7 @@ export function requirementOf({ usesLog, channel }: Resource, access: Access): R
 
 /** The client whose access rules apply to a route. */
 export function clientOf({ gate, broker }: RouteParts, { owner }: RouteRecord): Client {
-  return owner === undefined
-    ? new OpenGate(broker).clientOf('route', NO_HOST)
-    : gate.clientOf(owner, NO_HOST);
+  return owner === undefined ? new OpenGate(broker).clientOf('route', NO_HOST) : clientOfOwner(gate, owner);
 }
 
 /** Throws a BrokerError that says why a running route cannot use an end. */
@@ -125,7 +124,13 @@ export function requireEndpoint(parts: RouteParts, record: RouteRecord, end: End
       other === undefined ? '' : ` The route uses the ${end.kind ?? ''} of that name, not the ${other.kind}.`;
     throw new BrokerError('not-found', `Its ${side} '${end.channel}' does not exist.${hint}`);
   }
-  if (clientOf(parts, record).may(requirementOf(resource, end.access))) return resource;
+  const owner = clientOf(parts, record);
+  if (owner.may(requirementOf(resource, end.access))) return resource;
+  if (isFormerUser(owner.principal))
+    throw new BrokerError(
+      'forbidden',
+      `Its owner ${owner.clientId} was removed. Check its target and set it up again, or delete it.`,
+    );
   throw new BrokerError(
     'forbidden',
     `Its owner ${userNameOf(record.owner ?? '')} may not ${end.access} its ${side}, ${labelOf(resource)}.`,

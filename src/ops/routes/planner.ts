@@ -19,7 +19,7 @@ import { writeNote } from './note.js';
 import type { RouteParts } from './parts.js';
 import { deadLetterQueueOf, isDeadLetterQueue, routeLabel, type RouteRecord } from './records.js';
 import { asSideCopy } from '../../core/message.js';
-import { NO_HOST } from '../../core/access/resource.js';
+import { clientOfOwner } from '../../core/access/owner.js';
 
 /** Dead-letter queues can be routed in a circle too. A message that has made this many hops stays in its dead-letter queue. */
 const DEAD_LETTER_HOPS_MAX = 2 * HOPS_MAX;
@@ -124,7 +124,7 @@ export class Planner {
       const { owner, definition } = this.#record;
       const { gate, manager } = this.#parts;
       decoded = await manager.schemas.toJson(
-        owner === undefined ? undefined : gate.clientOf(owner, NO_HOST),
+        owner === undefined ? undefined : clientOfOwner(gate, owner),
         taken.message,
         { source: taken.stored.channel, isStandard: definition.standardJson === true },
       );

@@ -27,6 +27,7 @@ import { hasTls, TlsSettings } from './tls-settings.js';
 import type { TokenVerifier } from './token-verifier.js';
 import { BrokerError } from '../../core/errors.js';
 import { LOCAL_PLACEMENT, type Placement } from '../../core/ports/placement.js';
+import { retryOnConflict } from '../../core/registry/conflicts.js';
 import { OwnedRegistry } from '../../core/registry/owned-registry.js';
 import type { RegistryEntry } from '../../core/registry/types.js';
 import { Attempts } from './attempts.js';
@@ -288,6 +289,21 @@ export class Security {
     if (store === 'new') await broker.change([RECORD_OWN_GROUPS]);
     // The setting applies without the entry, so a store that is full must still open.
     else if (isolation === 'chosen') await broker.change([RECORD_OWN_GROUPS]).catch(() => undefined);
+  }
+
+  /** Records who is declared, so that a later user of a name can be told from one who has left. Never rejects. */
+  async recordDeclaredUsers(broker: Broker): Promise<void> {
+    const { users } = this;
+    if (users === undefined) return;
+    await retryOnConflict(broker, async () => {
+      const changes = users.declarationChanges(broker.registry);
+      if (changes.length > 0) await broker.change(changes);
+    }).catch((error: unknown) =>
+      this.#log.warn(
+        "Failed to store which users are declared. Until the next start or change of users, a new user with a removed one's name would resume its deliveries",
+        { error },
+      ),
+    );
   }
 
   #openStores(broker: Broker): RuleStore | undefined {

@@ -23,7 +23,7 @@ let handler: Hook;
 const warn = vi.fn();
 const log: Log = { ...silentLog, warn, child: () => log };
 
-async function start(isolateUsers = false): Promise<void> {
+async function start(isolateUsers?: false): Promise<void> {
   running = await startServer({
     folder: folder.path,
     log,
@@ -149,7 +149,7 @@ async function removeUser(name: string, resource: string): Promise<void> {
   await root.api(`DELETE users/${name}`);
   await expect
     .poll(async () => (await detailOf(resource)).waiting, SOON)
-    .toContain(`Its owner ${name} may not`);
+    .toContain(`Its owner ${name} was removed`);
 }
 
 async function traceOf(id: string | undefined): Promise<string> {
@@ -158,7 +158,9 @@ async function traceOf(id: string | undefined): Promise<string> {
 
 async function expectHeld(name: string, deliverer: Deliverer): Promise<string | undefined> {
   const id = await deliverer.send();
-  await expect.poll(() => traceOf(id), SOON).toMatch(new RegExp(`is paused: .*owner ${name} may not`));
+  await expect
+    .poll(() => traceOf(id), SOON)
+    .toMatch(new RegExp(`is paused: .*owner ${name} (may not|was removed)`));
   expect(await deliverer.delivered()).toBe(0);
   return id;
 }
@@ -176,8 +178,10 @@ async function paused(create: (user: User, name: string) => Promise<Deliverer>) 
 describe("what delivers on a user's behalf", { timeout: 120_000 }, () => {
   it.each(Object.entries(KINDS))('%s says why it waits, and can be taken over', async (_, create) => {
     const { name, deliverer } = await paused(create);
-    expect(JSON.stringify((await detailOf(deliverer.resource)).problems)).toContain(`owner ${name} may not`);
-    expect(JSON.stringify(await root.api('GET topology'))).toContain(`owner ${name} may not`);
+    expect(JSON.stringify((await detailOf(deliverer.resource)).problems)).toContain(
+      `owner ${name} was removed`,
+    );
+    expect(JSON.stringify(await root.api('GET topology'))).toContain(`owner ${name} was removed`);
     const { deliveries } = await root.api<Json<'UserDeliveries'>>(`GET users/${name}/deliveries`);
     expect(deliveries.filter((one) => one.paused).map(({ kind, id }) => `${kind}/${id}`)).toContain(
       deliverer.resource,
@@ -188,21 +192,35 @@ describe("what delivers on a user's behalf", { timeout: 120_000 }, () => {
     expect(warn.mock.calls.filter((call) => JSON.stringify(call).includes(`owner ${name} `))).toHaveLength(1);
   });
 
-  it('stays paused after a restart, and resumes when the right returns', async () => {
+  it('stays paused after a restart and for a new user of the name, until that one takes it over', async () => {
     const all = [];
     for (const create of Object.values(KINDS)) all.push(await paused(create));
     await running.stop();
     await start();
     for (const { name, deliverer } of all) {
       await expectHeld(name, deliverer);
-      await addUser(name);
-      await expect.poll(() => deliverer.delivered(), SOON).toBe(2);
+      const namesake = await addUser(name);
+      await expectHeld(name, deliverer);
+      await deliverer.repeat(namesake);
+      await expect.poll(() => deliverer.delivered(), SOON).toBe(3);
     }
   });
 
+  it.each(Object.entries(KINDS))('%s waits for as long as a right is revoked', async (_, create) => {
+    const name = `team${++names}`;
+    const deliverer: Deliverer = await create(await addUser(name), name);
+    const own = [`*.${name}*`];
+    await root.api(`PATCH users/${name}`, { revoke: { read: own, write: own, manage: own } });
+    await expectHeld(name, deliverer);
+    await root.api(`PATCH users/${name}`, { grant: { read: own, write: own, manage: own } });
+    await expect.poll(() => deliverer.delivered(), SOON).toBe(1);
+  });
+
   it.each(Object.entries(KINDS))(
-    '%s outlives a revoked right unless users are isolated',
+    '%s outlives a revoked right if isolation is turned off',
     async (_, create) => {
+      await running.stop();
+      await start(false);
       const name = `team${++names}`;
       const deliverer: Deliverer = await create(await addUser(name), name);
       const own = [`*.${name}*`];
@@ -215,7 +233,7 @@ describe("what delivers on a user's behalf", { timeout: 120_000 }, () => {
 
   it('pauses a push whose isolated owner may no longer read the topic, whatever else is changed', async () => {
     await running.stop();
-    await start(true);
+    await start();
     const deliverer = await KINDS['a push subscription'](await addUser('narrow'), 'narrow');
     await root.api('PATCH users/narrow', {
       revoke: { read: ['*.narrow*'] },
@@ -258,7 +276,7 @@ describe("what delivers on a user's behalf", { timeout: 120_000 }, () => {
     "dead-letters a removed target's events only if its owner %s the right to",
     async (name, revoked, count) => {
       await running.stop();
-      await start(true);
+      await start();
       const dead = `${name}-dead`;
       const [Arn, DeadLetterConfig] = [arnOf('sqs', name), { Arn: arnOf('sqs', dead) }];
       for (const QueueName of [name, dead]) await root.sqs.createQueue({ QueueName });
@@ -295,7 +313,6 @@ describe("timed work on a user's behalf", { timeout: 120_000 }, () => {
       connectors: ['aws'],
       config: {
         authentication: AUTHENTICATION,
-        authorization: { isolateUsers: true },
         testApi: { enable: true },
       },
     });
@@ -327,10 +344,10 @@ describe("timed work on a user's behalf", { timeout: 120_000 }, () => {
     await root.sqs.createQueue({ QueueName: 'daily' });
     await user.events.putRule({ Name: 'daily', ScheduleExpression: 'rate(1 day)' });
     await user.events.putTargets({ Rule: 'daily', Targets: [{ Id: 't', Arn: arnOf('sqs', 'daily') }] });
-    await removeUser('daily', 'eventbridge-rule/default:daily');
+    await root.api('PATCH users/daily', { revoke: rights });
     await advance(DAY_MS);
     expect(await root.depthOf('daily')).toBe(0);
-    await root.add('daily', rights);
+    await root.api('PATCH users/daily', { grant: rights });
     await expect.poll(() => root.depthOf('daily'), SOON).toBe(1);
   });
 
@@ -347,13 +364,14 @@ describe("timed work on a user's behalf", { timeout: 120_000 }, () => {
       DestinationArn: arnOf('sqs', 'mover'),
       MaxNumberOfMessagesPerSecond: 1,
     });
-    await removeUser('mover', 'sqs-queue/mover-dead');
+    const rights = { read: ['*.mover*'], write: ['*.mover*'] };
+    await root.api('PATCH users/mover', { revoke: rights });
     await advance(200_000);
     expect((await root.sqs.listMessageMoveTasks({ SourceArn })).Results).toMatchObject([
       { Status: 'RUNNING', FailureReason: expect.stringContaining('owner mover may not') },
     ]);
     expect(await root.depthOf('mover')).toBeLessThan(100);
-    await addUser('mover');
+    await root.api('PATCH users/mover', { grant: rights });
     await expect.poll(() => advance(50_000).then(() => root.depthOf('mover')), SOON).toBe(100);
   });
 
@@ -425,7 +443,7 @@ describe("timed work on a user's behalf", { timeout: 120_000 }, () => {
       Destination: { Arn: arnOf('events', 'event-bus/again') },
     });
     await expect.poll(() => root.depthOf('again'), SOON).toBe(2);
-    await root.api('DELETE users/again');
+    await root.api('PATCH users/again', { revoke: { write: ['*.again*'] } });
     // A short replay ends before its owner can be removed, so a copy of it is stored as unfinished.
     const { kind, value } = running.broker.registry.get<object>('aws.event-replay', 'first')!;
     await running.broker.change([
@@ -436,7 +454,7 @@ describe("timed work on a user's behalf", { timeout: 120_000 }, () => {
       State: 'RUNNING',
       StateReason: expect.stringContaining('owner again may not'),
     });
-    await addUser('again');
+    await root.api('PATCH users/again', { grant: { write: ['*.again*'] } });
     await expect.poll(() => root.depthOf('again'), SOON).toBe(3);
   });
 });

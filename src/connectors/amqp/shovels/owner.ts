@@ -1,4 +1,5 @@
 /** The user as whom a shovel runs. */
+import { principalOfOwner } from '../../../core/access/owner.js';
 import { nameOf } from '../../../core/access/principal.js';
 import { NO_HOST, type Origin } from '../../../core/access/resource.js';
 import type { AccessPolicy } from '../access/access-policy.js';
@@ -7,7 +8,7 @@ import { InvalidShovel, type EndpointPlan, type ShovelPlan } from './plan.js';
 
 /** A running shovel has no host. One without an owner is from the configuration, and no rule is checked for it. */
 export function shovelIdentity(owner = ''): Identity {
-  return { user: nameOf(owner), principal: owner, tags: [], origin: NO_HOST };
+  return { user: nameOf(owner), principal: principalOfOwner(owner), tags: [], origin: NO_HOST };
 }
 
 /** Throws if a denial for the caller's host covers one of the ends. It would not stop the running shovel, as other missing rights do. */

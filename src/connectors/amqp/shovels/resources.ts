@@ -21,6 +21,7 @@ import { InvalidShovel, planOf, type EndpointPlan } from './plan.js';
 import { SHOVEL, SHOVEL_KIND, type ShovelRecord } from '../model/shovels.js';
 import { shownValue } from './uri.js';
 import type { AdminContext } from './running.js';
+import { ownerOf } from '../../../core/access/owner.js';
 
 /** Whoever has every right to this name is an administrator of the management API too. */
 const ALL_OF_AMQP = 'amqp' as ChannelName;
@@ -124,7 +125,7 @@ function operationsOf(context: AdminContext): ResourceOperations<v.InferOutput<t
       context.topology.vhosts.open(definition.vhost);
       await putShovel(context, {
         ...definition,
-        owner: client?.principal,
+        owner: client && ownerOf(client),
         origin: client?.origin ?? NO_HOST,
       });
     } catch (caught) {

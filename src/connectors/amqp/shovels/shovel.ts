@@ -22,6 +22,7 @@ import { need, type Need } from '../../kit/access/declarations.js';
 import type { ImportedUsers } from '../access/imported-users.js';
 import type { RegistryEntry } from '../../../core/registry/types.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
+import { principalOfOwner } from '../../../core/access/owner.js';
 
 interface Endpoint {
   readonly title: 'source' | 'destination';
@@ -438,7 +439,8 @@ export function runAsUserOf(
   { importedUsers, topology }: ShovelContext,
   { owner, value }: ShovelRecord,
 ): RunAsUser {
-  if (owner === undefined || importedUsers.isAdministrator(owner)) return { owner, needs: [] };
+  if (owner === undefined || importedUsers.isAdministrator(principalOfOwner(owner)))
+    return { owner, needs: [] };
   const { source, destination } = planOf(value);
   // With several URIs, the shovel goes on to the next one by itself.
   const needsAt = (

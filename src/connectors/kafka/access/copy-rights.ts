@@ -9,11 +9,12 @@ import { ClientAccess } from './client-access.js';
  */
 export function mayCopyFrom(
   authorizer: Authorizer,
-  { principal, origin }: DeadLetterOwner,
+  { principal, origin, generation = 0 }: DeadLetterOwner,
   topic: string,
 ): boolean {
   if (!authorizer.clients.hasRules) return true;
   const client = authorizer.clients.clientOf(principal, origin);
+  if (client.generation() !== generation) return false;
   const access = new ClientAccess(authorizer, client, origin, false);
   const resource = { type: 'topic', name: topic };
   if (!client.isIsolated) return !access.isDenied('Read', resource);

@@ -7,7 +7,10 @@ import type { Change, RegistryView } from '../../../core/registry/types.js';
 export const DEAD_LETTER_OWNERS_KIND = 'kafka.dead-letter-owners';
 
 /** A user, with the host from which it has changed the setting. */
-export type DeadLetterOwner = Pick<Client, 'principal' | 'origin'>;
+export type DeadLetterOwner = Pick<Client, 'principal' | 'origin'> & {
+  /** See `Client.generation`. Absent: 0. */
+  readonly generation?: number;
+};
 
 interface OwnersRecord {
   /** The entry counts only for this dead-letter topic, because an earlier release changes the setting without it. */

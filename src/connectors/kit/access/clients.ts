@@ -77,6 +77,7 @@ export function createClients(
     whileAllowed: (requirement, end) => client.whileAllowed(requirement, end),
     joinGroup: (request) => client.joinGroup(request),
     reaches: (prefix) => client.reaches(prefix),
+    generation: () => client.generation(),
     isRemoved: () => client.isRemoved(),
     noteRefusal: (requirement, action) => client.noteRefusal(requirement, action),
     withoutChangeNotes: () => wrap(client.withoutChangeNotes()),

@@ -1,12 +1,13 @@
 import type { Client } from '../../../core/access/gatekeeper.js';
+import { clientOfOwner, isFormerUser, ownerOf } from '../../../core/access/owner.js';
 import { isPlainName, nameOf } from '../../../core/access/principal.js';
 import type { Log } from '../../../base/log.js';
 import type { Need, Right } from '../access/declarations.js';
-import { type Origin, NO_HOST } from '../../../core/access/resource.js';
+import type { Origin } from '../../../core/access/resource.js';
 
 /** The user on whose behalf something delivers, and the rights that this user must keep (ADR-0078). */
 export interface RunAsUser {
-  /** A principal. Undefined for what the configuration, an earlier release or a broker without rules has set up, which never pauses. */
+  /** See `ownerOf`. Undefined for what the configuration, an earlier release or a broker without rules has set up, which never pauses. */
   readonly owner: string | undefined;
   readonly needs: readonly Need[];
 }
@@ -35,7 +36,9 @@ function followsRights(owner: Client): boolean {
 /** Why nothing may be delivered now, for an operator. Undefined while deliveries may go on. */
 export function pauseReason(gate: Gate, runAsUser: RunAsUser | undefined): string | undefined {
   if (runAsUser?.owner === undefined) return undefined;
-  const owner = gate.clientOf(runAsUser.owner, NO_HOST);
+  const owner = clientOfOwner(gate, runAsUser.owner);
+  if (owner.isChecked && isFormerUser(owner.principal))
+    return `Its owner ${nameOf(runAsUser.owner)} was removed. Check its destination and set it up again, or delete it.`;
   const missing = runAsUser.needs.find((one) => !hasRight(owner, one));
   if (missing === undefined || !followsRights(owner)) return undefined;
   return `Its owner ${nameOf(runAsUser.owner)} may not ${VERBS[missing.right]} ${missing.channel}. Restore that right, or set it up again as a user who has it.`;
@@ -43,7 +46,7 @@ export function pauseReason(gate: Gate, runAsUser: RunAsUser | undefined): strin
 
 /** The owner of what a client sets up. */
 export function ownerFor(client: Client | undefined): string | undefined {
-  return client?.isChecked === true ? client.principal : undefined;
+  return client?.isChecked === true ? ownerOf(client) : undefined;
 }
 
 /**

@@ -59,6 +59,7 @@ export async function connect(connection: Connection, packet: Connect): Promise<
     cleanStart,
     expirySeconds,
     user: isGuarded ? client.principal : undefined,
+    userGeneration: client.generation(),
     hasRights: client.reaches(shared.mapping === undefined ? PREFIX : ''),
     audit: client,
     will: willOf(connection, packet, client, sessionId),

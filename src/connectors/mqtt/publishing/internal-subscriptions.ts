@@ -13,7 +13,7 @@ import {
 import { copyingAll, type Subscriber, type Subscription } from './subscriber.js';
 import type { StoredMessage } from '../../../core/message.js';
 import { ORIGIN_PROTOCOL, readOrigin } from '../messages/message.js';
-import { NO_HOST } from '../../../core/access/resource.js';
+import { clientOfOwner } from '../../../core/access/owner.js';
 
 interface InternalSubscriptionRecord {
   readonly filter: string;
@@ -125,7 +125,7 @@ export class InternalSubscriptions implements InternalSubscription {
     if (record === undefined) return;
     const needed = { kind: 'queue', access: 'read', channel: topicChannel(record.filter) } as const;
     const mayReadFilter: MayRead = (user) =>
-      user === undefined || context.clients.clientOf(user, NO_HOST).may(needed);
+      user === undefined || clientOfOwner(context.clients, user).may(needed);
     const subscription = copyingAll(
       new InternalSubscriptionSubscriber(channel, record.owner, mayReadFilter),
       record.filter,

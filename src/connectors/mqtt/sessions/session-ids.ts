@@ -1,7 +1,6 @@
 /** With `AUTHORIZATION_ISOLATE_USERS`, each user has its own client ids, so nobody can take one from another by connecting first. */
 import type { Client } from '../../../core/access/gatekeeper.js';
 import { qualifiedName, USER_SEPARATOR } from '../../../core/access/groups.js';
-import { nameOf } from '../../../core/access/principal.js';
 import { meetsNeeds } from '../../kit/access/declarations.js';
 import { MQTT_RIGHTS } from '../topics/declarations.js';
 import { parseFilter } from '../topics/filters.js';
@@ -13,7 +12,8 @@ export function sessionIdOf(sessions: Pick<Sessions, 'get'>, client: Client, cli
   if (!client.isIsolated) return clientId;
   const plain = sessions.get(clientId);
   const qualified = qualifiedName(clientId, client.clientId);
-  if (plain?.user !== undefined) return nameOf(plain.user) === client.clientId ? clientId : qualified;
+  if (plain?.user !== undefined)
+    return plain.belongsTo(client.clientId, client.generation()) ? clientId : qualified;
   if (sessions.get(qualified) !== undefined) return qualified;
   // An id with the separator could be another user's qualified one.
   const isAvailable = plain === undefined ? !clientId.includes(USER_SEPARATOR) : mayAdopt(client, plain);

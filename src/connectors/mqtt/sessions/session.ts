@@ -1,4 +1,5 @@
 import type { Timer } from '../../../base/clock.js';
+import { nameOf } from '../../../core/access/principal.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import type { Subscriber, Subscription } from '../publishing/subscriber.js';
 import type { Will } from '../publishing/wills.js';
@@ -18,6 +19,8 @@ export interface SessionRecord {
   readonly expirySeconds: number;
   /** Only this user can resume, replace or take over the session. */
   readonly user: string | undefined;
+  /** See `Client.generation`. Absent: 0. */
+  readonly userGeneration?: number | undefined;
   /** Who created it through the admin API. That user's access rules apply too, until a client connects. */
   readonly createdBy: string | undefined;
   /** Unix ms. It is stored only if the session or its will has a deadline. */
@@ -46,6 +49,7 @@ export class MqttSession implements Subscriber {
   readonly isDurable: boolean;
   expirySeconds = 0;
   user: string | undefined;
+  userGeneration = 0;
   createdBy: string | undefined;
   disconnectedAt: number | undefined;
   firstSequence = 1;
@@ -98,12 +102,18 @@ export class MqttSession implements Subscriber {
       isDurable,
       expirySeconds,
       user,
+      userGeneration: this.userGeneration || undefined,
       createdBy,
       disconnectedAt,
       firstSequence,
       subscriptions: this.listSubscriptions().map(toStored),
       claims: claims.length === 0 ? undefined : claims,
     };
+  }
+
+  /** A later user of the same name is another user. */
+  belongsTo(name: string, generation: number): boolean {
+    return this.user !== undefined && nameOf(this.user) === name && this.userGeneration === generation;
   }
 
   listSubscriptions(): readonly Subscription[] {

@@ -1,5 +1,6 @@
 import { expiryCheckAt } from '../../../base/expiry.js';
 import { nameOf } from '../../../core/access/principal.js';
+import { NO_HOST } from '../../../core/access/resource.js';
 import { BrokerError } from '../../../core/errors.js';
 import { NEVER } from '../config.js';
 import type { Parts } from '../parts.js';
@@ -21,6 +22,8 @@ export interface OpenRequest {
   readonly expirySeconds: number;
   /** Undefined where users are neither checked nor have rules. */
   readonly user: string | undefined;
+  /** See `Client.generation`. */
+  readonly userGeneration: number;
   /** False if the access rules allow the user no topic at all. */
   readonly hasRights: boolean;
   readonly audit: Pick<Client, 'noteChange' | 'noteRefusal'>;
@@ -73,7 +76,7 @@ export class Sessions {
       session.timer?.cancel();
       if (session.will !== undefined) this.#wills.discard(session.will);
       Object.assign(session, { will, timer: undefined, createdBy: undefined, disconnectedAt: undefined });
-      session.user = user ?? session.user;
+      if (user !== undefined) Object.assign(session, { user, userGeneration: request.userGeneration });
       session.expirySeconds = request.expirySeconds;
       try {
         await Promise.all([this.#subscriptions.save(session), will && this.#wills.store(will)]);
@@ -95,7 +98,7 @@ export class Sessions {
   }
 
   #requireAllowed(
-    { clientId, user, hasRights, expirySeconds, audit }: OpenRequest,
+    { clientId, user, userGeneration, hasRights, expirySeconds, audit }: OpenRequest,
     earlier: MqttSession | undefined,
   ): void {
     if (user === undefined) return;
@@ -105,7 +108,7 @@ export class Sessions {
     };
     const isGuests = earlier !== undefined && this.#guests.has(earlier);
     const isFree = earlier === undefined || (hasRights && (isGuests || earlier.user === undefined));
-    if (!isFree && nameOf(earlier.user ?? '') !== nameOf(user))
+    if (!isFree && !earlier.belongsTo(nameOf(user), userGeneration))
       throw refusal(`the session '${clientId}' belongs to another user`);
     if (!hasRights && expirySeconds > 0 && earlier?.isDurable !== true)
       throw refusal(`${nameOf(user)} has no right to any topic, and so cannot have a persistent session`);
@@ -134,6 +137,8 @@ export class Sessions {
       session.expirySeconds = given.expirySeconds ?? known?.expirySeconds ?? NEVER;
       // Naming the same user again keeps the groups of its last login.
       if (given.user !== undefined && given.user !== nameOf(session.user ?? '')) session.user = given.user;
+      if (given.user !== undefined)
+        session.userGeneration = context.clients.clientOf(given.user, NO_HOST).generation();
       session.createdBy = given.createdBy ?? session.createdBy;
       if (session.link === undefined && session.expirySeconds !== NEVER)
         session.disconnectedAt ??= context.clock.now();
@@ -151,6 +156,7 @@ export class Sessions {
     const session = new MqttSession(record);
     const { expirySeconds, user, createdBy, disconnectedAt, firstSequence } = record;
     Object.assign(session, { expirySeconds, user, createdBy, disconnectedAt, firstSequence, hasQueue: true });
+    session.userGeneration = record.userGeneration ?? 0;
     const subscriptions = record.subscriptions.map((options) => ({ ...options, subscriber: session }));
     session.subscriptions = new Map(subscriptions.map((one) => [one.filter, one]));
     this.#sessions.set(session.clientId, session);

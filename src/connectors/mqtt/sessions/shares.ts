@@ -1,6 +1,5 @@
 import type { Client } from '../../../core/access/gatekeeper.js';
 import { qualifiedName } from '../../../core/access/groups.js';
-import { nameOf } from '../../../core/access/principal.js';
 import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
@@ -93,8 +92,9 @@ export class Shares {
   groupToJoin(client: Client, group: string, filter: string): string {
     if (!client.isChecked || this.#parts.queues.isAlias(shareChannel(group, filter))) return group;
     // A user's sessions stay together when its rights or the setting change. Otherwise it would get each message twice.
+    const generation = client.generation();
     const joined = [qualifiedName(group, client.clientId), group].find((name) =>
-      this.get(name, filter)?.hasMember(({ user }) => user !== undefined && nameOf(user) === client.clientId),
+      this.get(name, filter)?.hasMember((one) => one.belongsTo(client.clientId, generation)),
     );
     if (joined !== undefined) return joined;
     const shared = this.get(group, filter);

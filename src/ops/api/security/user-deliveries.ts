@@ -4,7 +4,7 @@ import { isVisible, type ResourceManager } from '../../../connectors/kit/resourc
 import type { Resource } from '../../../connectors/kit/resources/resources.js';
 import { groupsOf, nameOf } from '../../../core/access/principal.js';
 import type { Json } from '../responses/json.js';
-import { NO_HOST } from '../../../core/access/resource.js';
+import { clientOfOwner } from '../../../core/access/owner.js';
 
 const RESOURCES_PER_TURN = 500;
 
@@ -38,12 +38,14 @@ function describeIfOwned(resource: Resource, gate: Gate, user: string): Delivery
   // A route or a shovel cannot run for an owner who may not even see it.
   const paused =
     runAsUser === undefined
-      ? !isVisible(resource, gate.clientOf(owner, NO_HOST))
+      ? !isVisible(resource, clientOfOwner(gate, owner))
       : pauseReason(gate, runAsUser) !== undefined;
   return { kind: resource.kind, id: resource.id, paused };
 }
 
 /** For the administrator who adds a user of this name. */
-export function inheritanceWarning(user: string, { kind, id }: Delivery): string {
-  return `The name ${user} already owns the ${kind} ${id}, which delivers to its earlier destination whenever this user's rights allow. Delete it unless you trust that destination.`;
+export function ownershipWarning(user: string, { kind, id, paused }: Delivery): string {
+  return paused
+    ? `The name ${user} already owns the ${kind} ${id}, which is paused. Check its destination before you take it over, or delete it.`
+    : `The name ${user} already owns the ${kind} ${id}, which delivers with this user's rights. Delete it unless you trust its destination.`;
 }

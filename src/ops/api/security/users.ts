@@ -14,7 +14,7 @@ import { readBody } from '../messages/message-json.js';
 import type { Json } from '../responses/json.js';
 import type { SecuritySource } from './security.js';
 import type { Routes } from './declared-routes.js';
-import { inheritanceWarning } from './user-deliveries.js';
+import { ownershipWarning } from './user-deliveries.js';
 
 const OVERLAP_SECONDS_MAX = 90 * 86_400;
 
@@ -57,8 +57,11 @@ export function userRoutes(app: Routes, clients: ApiClients, source: SecuritySou
     const store = await open();
     const { name, secret, ...rights } = readBody(newUser, request.body);
     source.checkRights(rights, name);
-    const warnings = (await source.deliveriesOf(name)).map((one) => inheritanceWarning(name, one));
-    const issued = await store.add(name, rights, secret);
+    const owned = await source.deliveriesOf(name);
+    const issued = await store.add(name, rights, secret, owned);
+    const warnings = (owned.length === 0 ? [] : await source.deliveriesOf(name)).map((one) =>
+      ownershipWarning(name, one),
+    );
     record(request, `add ${name}${describeRights('+', rights)}`);
     const { acls = 0, wildcardAcls = 0 } = store.describe(name);
     if (acls + wildcardAcls > 0)

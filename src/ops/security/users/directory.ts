@@ -2,13 +2,15 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Clock, Timer } from '../../../base/clock.js';
 import { nameInToken, type UserDirectory } from '../../../connectors/kit/access/identity.js';
 import { plainSecret, type Secret } from '../../../connectors/kit/access/secrets.js';
-import type { Policy } from '../../../core/access/policy.js';
+import { isFormerUser } from '../../../core/access/owner.js';
+import { AccessPolicy, type Policy } from '../../../core/access/policy.js';
 import { LOCAL_PLACEMENT, type Placement } from '../../../core/ports/placement.js';
-import type { RegistryView } from '../../../core/registry/types.js';
+import type { Change, RegistryView } from '../../../core/registry/types.js';
 import type { DeclaredUser, Rights } from '../../config/users.js';
+import { checksumOf, declarationChanges, generationOf } from './generations.js';
 import { policyWithUsers, type ConnectorRights } from './rights.js';
 import { readVerifier } from './verifier.js';
-import { USER_KIND } from '../../../core/access/resource.js';
+import { GENERATION_KIND, USER_KIND } from '../../../core/access/resource.js';
 import type { StoredSecret, UserRecord } from './record.js';
 
 interface Declared {
@@ -16,6 +18,7 @@ interface Declared {
   readonly secrets: readonly Secret[];
   /** The ids of `secrets`. */
   readonly secretIds: readonly string[];
+  readonly checksums: readonly string[];
 }
 
 /** A connection or call that ends with a secret. */
@@ -75,6 +78,7 @@ export class Directory implements UserDirectory {
     this.#registry = registry;
     this.#placement = placement;
     this.#onChange = onChange;
+    registry.watch(GENERATION_KIND, () => queueMicrotask(onChange));
     registry.watch(USER_KIND, (name, entry) =>
       // Ending a connection calls the broker, which is still applying the change.
       queueMicrotask(() => {
@@ -96,7 +100,18 @@ export class Directory implements UserDirectory {
       connectors,
       file,
     );
-    return { ...policy, knows: (name) => this.has(name) };
+    const nothing = new AccessPolicy([]).grantsOf('');
+    return {
+      grantsOf: (principal) => (isFormerUser(principal) ? nothing : policy.grantsOf(principal)),
+      knows: (name) => this.has(name),
+      generationOf: (name) =>
+        this.#registry === undefined ? 0 : generationOf(this.#registry, this.declared, name),
+    };
+  }
+
+  /** What the store must record of the declared users. */
+  declarationChanges(registry: RegistryView): Change[] {
+    return declarationChanges(registry, this.declared);
   }
 
   names(): readonly string[] {
@@ -157,10 +172,8 @@ export class Directory implements UserDirectory {
           })),
           ...verifiers.map((one) => readVerifier(one, watchOf(one))),
         ];
-        return [
-          name,
-          { rights, secrets, secretIds: [...passwords.map((one) => PASSWORD_ID + one), ...verifiers] },
-        ];
+        const secretIds = [...passwords.map((one) => PASSWORD_ID + one), ...verifiers];
+        return [name, { rights, secrets, secretIds, checksums: secretIds.map((id) => checksumOf(name, id)) }];
       }),
     );
   }

@@ -9,9 +9,10 @@ import type { RegistryEntry } from '../../../core/registry/types.js';
 import type { Json } from '../../api/responses/json.js';
 import type { Rights } from '../../config/users.js';
 import type { Directory } from './directory.js';
+import { GENERATIONS_MAX, nextGenerationChanges, wasDeclared } from './generations.js';
 import { STORED_USERS_MAX, type UserRecord } from './record.js';
 import { issueSecret, type IssuedSecret } from './verifier.js';
-import { RULE_KIND, USER_KIND } from '../../../core/access/resource.js';
+import { GENERATION_KIND, RULE_KIND, USER_KIND } from '../../../core/access/resource.js';
 
 /** Lists and changes users. The registry takes each change to every node, checkpoint and backup. */
 export class UserStore {
@@ -80,7 +81,13 @@ export class UserStore {
     };
   }
 
-  async add(name: string, rights: Rights, hasSecret: boolean): Promise<IssuedSecret | undefined> {
+  /** `owned` are the deliveries that the name has already. */
+  async add(
+    name: string,
+    rights: Rights,
+    hasSecret: boolean,
+    owned: readonly unknown[],
+  ): Promise<IssuedSecret | undefined> {
     const { registry } = this.#broker;
     const secret = hasSecret ? await issueSecret(name) : undefined;
     await retryOnConflict(this.#broker, async () => {
@@ -93,7 +100,12 @@ export class UserStore {
         rights,
         secrets: secret === undefined ? [] : [{ verifier: secret.verifier }],
       };
-      await this.#broker.change([{ do: 'put', kind: USER_KIND, key: name, value, expected: 0 }]);
+      // A user without a secret gives rights to the client that has the name already. An earlier release has not recorded its removals.
+      const isSuccessor = wasDeclared(registry, name) || (hasSecret && owned.length > 0);
+      await this.#broker.change([
+        ...(isSuccessor ? nextGenerationChanges(registry, name) : []),
+        { do: 'put', kind: USER_KIND, key: name, value, expected: 0 },
+      ]);
     });
     return secret?.issued;
   }
@@ -134,7 +146,12 @@ export class UserStore {
       if (this.#broker.registry.get(USER_KIND, name) === undefined) return;
     }
     await retryOnConflict(this.#broker, async () => {
+      const { registry } = this.#broker;
+      const endsUser = !isDeclared && requireEntry().value.isScramOnly !== true;
       await this.#broker.change([
+        ...(endsUser && registry.count(GENERATION_KIND) < GENERATIONS_MAX
+          ? nextGenerationChanges(registry, name)
+          : []),
         { do: 'remove', kind: USER_KIND, key: name, expected: requireEntry().version },
       ]);
     });

@@ -23,6 +23,8 @@ import { requirePolicyAccess } from '../redirection.js';
 import { aboutOf } from '../routes/vhosts.js';
 import { entriesOf, readText, type ImportStep, type Skipped } from './entries.js';
 import { UsersImport } from './users-import.js';
+import { ownerOf } from '../../../../core/access/owner.js';
+import { clientFor } from '../../access/access-policy.js';
 
 const LOGGED_ENTRIES_MAX = 100;
 
@@ -221,7 +223,10 @@ class Import {
     if (item['component'] !== SHOVEL_COMPONENT) return;
     const { identity, password } = this.#caller;
     const [name, vhost] = [readText(item, 'name'), (await this.#vhost(item)).name];
-    const owner = password === undefined && identity.user === '' ? undefined : identity.principal;
+    const owner =
+      password === undefined && identity.user === ''
+        ? undefined
+        : ownerOf(clientFor(this.#api.context.clients, identity));
     try {
       await putShovel(this.#api.context, {
         vhost,

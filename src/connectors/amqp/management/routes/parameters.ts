@@ -18,6 +18,8 @@ import { type ApiAnswer, type ApiCall, type Route, adminRoute } from './route.js
 import { NO_FEDERATION, shovelParameter } from './shovels.js';
 import type { Json } from '../../model/clients.js';
 import { ownBrokerOf } from '../../../../core/access/own-authority.js';
+import { ownerOf } from '../../../../core/access/owner.js';
+import { clientFor } from '../../access/access-policy.js';
 
 /** The parameter components that RabbitMQ has without plug-ins. */
 const POLICY = 'policy';
@@ -90,7 +92,7 @@ async function putShovelParameter(
       vhost: vhost.name,
       name,
       value,
-      owner: call.identity.principal,
+      owner: ownerOf(clientFor(context.clients, call.identity)),
       origin: call.identity.origin,
     });
   } catch (caught) {

@@ -109,7 +109,7 @@ function choiceOf(edits: readonly Edit[], { client, shared }: Call): DeadLetterC
   const { principal, origin } = client;
   return deadLetterChoiceOf(
     Object.fromEntries(set.map(({ name, value }) => [name, value])),
-    shared.authorizer.clients.hasRules ? { principal, origin } : undefined,
+    shared.authorizer.clients.hasRules ? { principal, origin, generation: client.generation() } : undefined,
   );
 }
 
