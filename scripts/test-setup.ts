@@ -162,7 +162,7 @@ installDebianPackages(missingDebianPackages(extended));
 installCondaPackages();
 installRabbitMq4();
 installMosquitto();
-if (!buildCurrentNats()) console.log('Tests will use the nats-server on PATH.');
+if (!buildCurrentNats()) console.log('Tests will use the nats-server on PATH, if it is 2.12 or later.');
 if (extended) {
   buildH2spec();
   installDotnet();

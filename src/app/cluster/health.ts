@@ -12,7 +12,6 @@ import { NatsStorage } from '../../cluster/health/storage.js';
 import { pause } from '../../cluster/held-calls.js';
 import { controllerReportOf, reportOf } from '../../cluster/partitions/reports.js';
 import { BrokerError } from '../../core/errors.js';
-import { supports } from '../../journal/jetstream/compat/index.js';
 import { journalNames } from '../../journal/jetstream/index.js';
 import type { Config } from '../settings.js';
 import { bucketName } from './streams.js';
@@ -33,12 +32,9 @@ interface HealthParts {
 /** Wires up the health monitor. It asks nothing until it is started. */
 export async function createHealthMonitor(parts: HealthParts): Promise<HealthMonitor> {
   const { nc, config, coordinator, clock, log } = parts;
-  const { name, replicas, partitions, monitorUrl } = config.nats;
+  const { name, replicas, partitions } = config.nats;
   const manager = await jetstreamManager(nc, { timeout: ANSWER_TIMEOUT_MS, checkAPI: false });
-  const monitorUrls = monitorUrl
-    .split(',')
-    .map((url) => url.trim())
-    .filter((url) => url !== '');
+  const monitorUrls = monitorUrlsOf(config);
   const monotonicMs = (): number => performance.now();
   const sources: ReplicaSources = {
     infoOf: (stream) => manager.streams.info(stream),
@@ -71,7 +67,6 @@ export async function createHealthMonitor(parts: HealthParts): Promise<HealthMon
       Promise.all(streamNames(parts).map((stream) => readStream(sources, stream, heardAfterMs))),
     readServers: () => readServers({ nc, name, monitorUrls }),
     storage,
-    canSync: () => nc.info === undefined || supports(nc.info.version, 'syncAlways'),
     members: () => coordinator.members(),
     findSilentMembers: () => findSilentMembers(parts),
     partitions,
@@ -85,6 +80,13 @@ export async function createHealthMonitor(parts: HealthParts): Promise<HealthMon
     for await (const { type } of nc.status()) if (type === 'disconnect') health.forget();
   })();
   return health;
+}
+
+export function monitorUrlsOf({ nats }: Config): readonly string[] {
+  return nats.monitorUrl
+    .split(',')
+    .map((url) => url.trim())
+    .filter((url) => url !== '');
 }
 
 function mayLead(member: Member): boolean {

@@ -34,6 +34,7 @@ import { openRecords, type Records } from './inventory/records.js';
 import { recordInstallation, refuseOtherInstallation } from './installation.js';
 import { natsFiles, requireNatsFiles } from './nats-files.js';
 import { refuseOlderNodes } from './older-nodes.js';
+import { requireSafeNats } from './safe-nats.js';
 import type { Config } from '../settings.js';
 import { unlessClusterExists } from './new-cluster.js';
 import { declaredServices } from './declared-services.js';
@@ -106,6 +107,9 @@ export async function examineCluster(
   // An existing cluster is read as it is, whatever NATS_PARTITIONS says.
   const partitions = parts.mustExist === true ? 0 : planned.nats.partitions;
   const streams = await planClusterStreams({ nc, config: planned, partitions, problems, clock, log });
+  // After JetStream has answered, because a server reports its settings only then. An export must get the data out of any
+  // NATS, and a node that has served must not stay away because one server was restarted with other settings.
+  if (parts.mustExist !== true && parts.isPatient !== true) await requireSafeNats(nc, parts.config);
   const config = keepingPartitions(planned, streams.partitionsFound);
   const records = await openRecords(nc, bucketName(parts.config));
   await requireFit(records, { ...parts, config });

@@ -52,7 +52,6 @@ async function start(changes: Partial<typeof HEALTHY> = {}) {
       offline: [],
       failures: [],
     }),
-    canSync: () => true,
     members: () => world.nodes.map((about, i) => ({ id: String(i), about })),
     findSilentMembers: async () => world.silent,
     replicas: 3,

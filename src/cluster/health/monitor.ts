@@ -46,7 +46,6 @@ export interface MonitorParts {
   readonly readStreams: (heardAfterMs: number) => Promise<readonly StreamReading[]>;
   readonly readServers: () => Promise<ServersReading>;
   readonly storage: NatsStorage;
-  readonly canSync: () => boolean;
   readonly members: () => readonly Member[];
   /** Calls the other members, and returns the ids of those that do not answer. */
   readonly findSilentMembers: () => Promise<readonly string[]>;
@@ -89,10 +88,9 @@ export class HealthMonitor {
 
   /** Warns about syncing before it resolves, unless this process has done so before. The streams are read in the background. */
   async start({ isRestart }: { readonly isRestart: boolean }): Promise<void> {
-    const { canSync } = this.#parts;
     const measured = this.storage.refresh();
     if (!isRestart) {
-      this.#warn(syncReasons({ streams: [], servers: await this.#readServers(), canSync: canSync() }), false);
+      this.#warn(syncReasons({ streams: [], servers: await this.#readServers() }), false);
       await measured;
     }
     this.#poll();
@@ -174,7 +172,7 @@ export class HealthMonitor {
   }
 
   async #read(silenceMsMax: number): Promise<void> {
-    const { readStreams, findSilentMembers, canSync, monotonicMs, log } = this.#parts;
+    const { readStreams, findSilentMembers, monotonicMs, log } = this.#parts;
     this.#timer?.cancel();
     this.#isDueSoon = true;
     const atMs = monotonicMs();
@@ -185,7 +183,7 @@ export class HealthMonitor {
         // Call the other nodes only for an explicit check. A background reading notices a dead node when its lease expires.
         silenceMsMax === 0 ? findSilentMembers() : [],
       ]);
-      const nats = { streams, servers, canSync: canSync() };
+      const nats = { streams, servers };
       if (streams.every(({ state }) => state !== 'leaderless'))
         this.holders = [...new Set(streams.flatMap(({ replicas }) => replicas.map(({ server }) => server)))];
       // A probe for the servers' limit needs the holders.

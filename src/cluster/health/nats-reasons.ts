@@ -7,8 +7,6 @@ const RISK = 'a power failure of even one NATS server can lose confirmed message
 export interface NatsReading {
   readonly streams: readonly StreamReading[];
   readonly servers: ServersReading;
-  /** Whether the connected server's version has `sync_interval: always`. */
-  readonly canSync: boolean;
 }
 
 /** A NATS server. What it has not reported is absent. */
@@ -85,8 +83,6 @@ function streamReasons(streams: readonly StreamReading[]): readonly Reason[] {
 }
 
 export function syncReasons(reading: NatsReading): readonly Reason[] {
-  if (!reading.canSync)
-    return [no('sync-off', `NATS before 2.10 has no "sync_interval: always", so ${RISK}. Upgrade NATS`)];
   const { reports, failures } = reading.servers;
   const reasons = reports
     .filter(({ syncsAlways }) => !syncsAlways)

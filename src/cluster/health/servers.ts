@@ -8,6 +8,7 @@ const ANSWER_TIMEOUT_MS = 2_000;
 /** The part of `/varz` that is used here. NATS leaves out fields that are false. */
 const varzShape = v.object({
   server_name: v.string(),
+  version: v.string(),
   tls_cert_not_after: v.optional(v.string()),
   cluster: v.optional(v.object({ tls_cert_not_after: v.optional(v.string()) })),
   jetstream: v.object({
@@ -34,6 +35,8 @@ interface ServerReport {
 
 export interface ServersReading {
   readonly reports: readonly ServerReport[];
+  /** The version of each server in `reports`, by its name. */
+  readonly versions?: ReadonlyMap<string, string>;
   /** The servers that JetStream's leader misses. They count for its majority even if they hold none of our streams. */
   readonly offline: readonly string[];
   /** Each monitoring URL that could not be read, with the reason. */
@@ -61,6 +64,7 @@ export async function readServers(sources: ServerSources): Promise<ServersReadin
       usedBytes: stats.storage,
       limitBytes: config.max_storage,
     })),
+    versions: new Map(all.map(({ server_name: name, version }) => [name, version])),
     offline: all
       .flatMap(({ jetstream }) => jetstream.meta?.replicas ?? [])
       .flatMap(({ name, offline }) => (offline === true ? [name] : [])),

@@ -54,9 +54,9 @@ export const storeSettings = v.object({
   sync: choiceSetting(
     ['always', 'interval'],
     'always',
-    'When the `disk` engine syncs to disk. `always` confirms a durable message only after it is synced. `interval` ' +
+    'When messages are synced to disk. `always` confirms a durable message only after it is synced. `interval` ' +
       'confirms earlier and syncs every `STORE_SYNC_INTERVAL_MS`, so a power failure can lose the messages of that last ' +
-      'interval.',
+      "interval. In a cluster, NATS's own `sync_interval` decides, and only `interval` lets a node join servers that do not sync every write.",
   ),
   syncIntervalMs: wholeSetting(
     [1, 60_000],

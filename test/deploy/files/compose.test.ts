@@ -7,7 +7,7 @@ import { partitionsFor } from '../../../src/cluster/partitions/counts.js';
 import { configuredEndpoints } from '../../../src/connectors/kafka/network/advertised.js';
 import { ascending, deployedConfig, openPorts } from '../../support/deploy-files/deployed-settings.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
-import { natsServer, oldNatsServer, program } from '../../support/harness/foreign.js';
+import { natsServer, program } from '../../support/harness/foreign.js';
 import { asNewCluster } from '../../../src/app/cluster/new-cluster.js';
 
 interface Service {
@@ -137,12 +137,10 @@ describe('the NATS servers of cluster.yaml', () => {
 
   it.skipIf(natsServer() === undefined)('have a configuration that nats-server accepts', () => {
     const run = (...args: string[]) => spawnSync(natsServer() ?? '', args, { encoding: 'utf8' });
-    // NATS 2.9, which Debian 12 ships, does not know sync_interval or the routes' own pings. It checks the rest.
-    const isOld = natsServer() === oldNatsServer();
     const scratch = temporaryFolder();
     onTestFinished(() => scratch.remove());
     const file = join(scratch.path, 'nats.conf');
-    writeFileSync(file, isOld ? natsConf.replace(SYNC_ALWAYS, '').replaceAll(/^ +ping_.*$/gm, '') : natsConf);
+    writeFileSync(file, natsConf);
     expect(run('-t', '--config', file, '--name', 'nats-1')).toMatchObject({ status: 0 });
   });
 });

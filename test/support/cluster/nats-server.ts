@@ -9,14 +9,7 @@ import { freePorts } from '../harness/free-port.js';
 
 /** Why tests with a real NATS server cannot run here, or undefined. */
 export const natsMissing: string | undefined =
-  natsServer() === undefined ? 'nats-server is not installed' : undefined;
-
-/** The server that tests use by default, or NATS 2.9. */
-export type NatsRelease = 'current' | 'old';
-
-/** For tests that run against each release. NATS 2.9 is left out when it is missing, or is the default server anyway. */
-export const NATS_RELEASES: readonly NatsRelease[] =
-  oldNatsServer() === undefined || oldNatsServer() === natsServer() ? ['current'] : ['current', 'old'];
+  natsServer() === undefined ? 'nats-server 2.12 or later is not installed' : undefined;
 
 /** Whether the default server is release 2.`minor` or later. */
 export function natsIsAtLeast(minor: number): boolean {
@@ -28,7 +21,8 @@ const READY_TIMEOUT_MS = 30_000;
 export interface NatsOptions {
   /** One process, or a cluster of three. */
   readonly servers?: 1 | 3;
-  readonly release?: NatsRelease;
+  /** `old` is NATS 2.9, which a node refuses. */
+  readonly release?: 'current' | 'old';
   /** More lines for the `jetstream` block. */
   readonly jetstream?: string;
   /** More lines of configuration, for every server. */

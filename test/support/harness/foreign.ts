@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { supports } from '../../../src/journal/jetstream/compat/features.js';
 import {
   AMQP10_JARS,
   AVRO_JARS,
@@ -176,12 +177,14 @@ export function mosquittoServer(): string | undefined {
   return existsSync(path) ? path : undefined;
 }
 
-/** The current NATS server if it has been built, otherwise the one on `PATH`. */
+/** The current NATS server if it has been built, otherwise the one on `PATH` if a node would join it. */
 export function natsServer(): string | undefined {
-  return existsSync(CURRENT_NATS.path) ? CURRENT_NATS.path : program('nats-server');
+  if (existsSync(CURRENT_NATS.path)) return CURRENT_NATS.path;
+  const path = program('nats-server');
+  return path !== undefined && supports(natsVersion(path), 'safeRejection') ? path : undefined;
 }
 
-/** The NATS server on `PATH`, if it is 2.9: the oldest supported release, and the one in Debian 12. */
+/** The NATS server on `PATH`, if it is 2.9, as in Debian 12. Tests check that a node refuses it. */
 export function oldNatsServer(): string | undefined {
   const path = program('nats-server');
   return path !== undefined && natsVersion(path)?.startsWith('2.9.') === true ? path : undefined;
@@ -237,7 +240,7 @@ export function foreignTools(extended: boolean): readonly ForeignTool[] {
     { name: 'franz-go', found: goWithModulesOf(GO_PROGRAMS.kafka), debianPackages: [] },
     { name: 'KubeMQ SDK for Python', found: pythonWithSdk(PYTHON_SDKS.kubemq), debianPackages: [] },
     { name: 'AWS CLI', found: program('aws'), debianPackages: ['awscli'] },
-    { name: 'NATS server', found: natsServer(), debianPackages: ['nats-server'] },
+    { name: 'NATS server', found: natsServer(), debianPackages: [] },
     { name: 'NATS server 2.9', found: oldNatsServer(), debianPackages: ['nats-server'] },
     { name: 'Chromium', found: program('chromium'), debianPackages: ['chromium'] },
     { name: 'promtool', found: program('promtool'), debianPackages: ['prometheus'] },

@@ -5,7 +5,7 @@ import type { RunningBroker } from '../../../src/app/index.js';
 import type { ClusterStatus } from '../../../src/ops/cluster-status.js';
 import { runCli } from '../../support/broker/cli.js';
 import { startNatsNode, warningLog } from '../../support/cluster/nats-node.js';
-import { NATS_RELEASES, natsIsAtLeast, startNats } from '../../support/cluster/nats-server.js';
+import { natsIsAtLeast, startNats } from '../../support/cluster/nats-server.js';
 import { IMPORTED_VARZ } from '../../support/cluster/nats-system-services.js';
 
 const PATIENT = { timeout: 60_000 };
@@ -43,22 +43,19 @@ describe('polymq cluster status --check', () => {
     180_000,
   );
 
-  it.each(NATS_RELEASES)(
-    'reports a stream that was made unsafe, and warns once (%s NATS)',
-    async (release) => {
-      const nats = await startNats({ release });
-      onTestFinished(() => nats.stop());
-      const log = warningLog();
-      const node = await startNatsNode({ url: nats.url }, { log });
-      const { health } = JSON.parse((await check(node, '--json')).out) as ClusterStatus;
-      expect(health?.servers).toEqual([{ name: 'n0', state: 'current', replicas: 3, replicasBehind: 0 }]);
-      expect(health?.reasons.map(({ code }) => code)).not.toContain('stream-unsafe');
+  it('reports a stream that was made unsafe, and warns once', async () => {
+    const nats = await startNats();
+    onTestFinished(() => nats.stop());
+    const log = warningLog();
+    const node = await startNatsNode({ url: nats.url }, { log });
+    const { health } = JSON.parse((await check(node, '--json')).out) as ClusterStatus;
+    expect(health?.servers).toEqual([{ name: 'n0', state: 'current', replicas: 3, replicasBehind: 0 }]);
+    expect(health?.reasons.map(({ code }) => code)).not.toContain('stream-unsafe');
 
-      const nc = await connect({ servers: nats.url });
-      onTestFinished(() => nc.close());
-      await (await jetstreamManager(nc)).streams.update('polymq-journal-0', { max_age: nanos(3_600_000) });
-      for (let i = 0; i < 2; i++) expect((await check(node)).out).toContain('max_age: polymq-journal-0');
-      expect(log.lines.filter((line) => line.includes('max_age'))).toHaveLength(1);
-    },
-  );
+    const nc = await connect({ servers: nats.url });
+    onTestFinished(() => nc.close());
+    await (await jetstreamManager(nc)).streams.update('polymq-journal-0', { max_age: nanos(3_600_000) });
+    for (let i = 0; i < 2; i++) expect((await check(node)).out).toContain('max_age: polymq-journal-0');
+    expect(log.lines.filter((line) => line.includes('max_age'))).toHaveLength(1);
+  });
 });

@@ -8,12 +8,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'v
 import { channelName } from '../../../src/core/channel-name.js';
 import { balanced } from '../../support/cluster/test-cluster.js';
 import { startNatsNode, warningLog } from '../../support/cluster/nats-node.js';
-import {
-  NATS_RELEASES,
-  natsMissing,
-  startNats,
-  type NatsServers,
-} from '../../support/cluster/nats-server.js';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 
 const manual = readFileSync(join(import.meta.dirname, '../../../docs/reference/own-nats.md'), 'utf8');
 const DOCUMENTED = /^permissions \{$[^]*?^\}$/m.exec(manual)?.[0] ?? 'the manual has no permissions block';
@@ -30,55 +25,51 @@ function configWith(blocks: Readonly<Record<string, string>>): string {
 }
 
 describe.skipIf(natsMissing !== undefined)('a cluster with exactly the documented permissions', () => {
-  it.each(NATS_RELEASES)(
-    'serves, fails over and deletes old data on three %s NATS servers',
-    async (release) => {
-      const nats = await startNats({
-        servers: 3,
-        release,
-        config: configWith({ poly: DOCUMENTED }),
-        client: ADMIN,
-      });
-      onTestFinished(() => nats.stop());
-      const log = warningLog();
-      const settings = { url: nats.url, user: 'poly', password: PASSWORD, replicas: 3, partitions: 3 };
-      const options = { log, limits: { checkpointEveryBytes: 256 << 10 } };
-      const first = await startNatsNode(settings, options);
-      const second = await startNatsNode(settings, options);
-      await balanced([first, second]);
+  it('serves, fails over and deletes old data on three NATS servers', async () => {
+    const nats = await startNats({
+      servers: 3,
+      config: configWith({ poly: DOCUMENTED }),
+      client: ADMIN,
+    });
+    onTestFinished(() => nats.stop());
+    const log = warningLog();
+    const settings = { url: nats.url, user: 'poly', password: PASSWORD, replicas: 3, partitions: 3 };
+    const options = { log, limits: { checkpointEveryBytes: 256 << 10 } };
+    const first = await startNatsNode(settings, options);
+    const second = await startNatsNode(settings, options);
+    await balanced([first, second]);
 
-      const channels = ['a', 'b', 'c', 'd'].map((name) => channelName(name));
-      const bodies = Array.from({ length: 10 }, () => randomBytes(50_000));
-      for (const [i, body] of bodies.entries()) {
-        const messages = channels.map((channel) => ({ channel, body }));
-        await (i % 2 === 0 ? first : second).broker.send(messages, { createMissing: true });
-      }
-      await first.stop(0);
+    const channels = ['a', 'b', 'c', 'd'].map((name) => channelName(name));
+    const bodies = Array.from({ length: 10 }, () => randomBytes(50_000));
+    for (const [i, body] of bodies.entries()) {
+      const messages = channels.map((channel) => ({ channel, body }));
+      await (i % 2 === 0 ? first : second).broker.send(messages, { createMissing: true });
+    }
+    await first.stop(0);
 
-      for (const channel of channels) {
-        const request = {
-          channel,
-          max: 10,
-          waitMs: 0,
-          dispatchMode: { kind: 'lease', leaseMs: 60_000 },
-        } as const;
-        const received = await vi.waitFor(() => second.broker.receive(request), PATIENTLY);
-        expect(Buffer.concat(received.map(({ message }) => message.body)).equals(Buffer.concat(bodies))).toBe(
-          true,
-        );
-        await second.broker.settle({ tokens: received, settlement: { kind: 'ack' }, durable: true });
-      }
+    for (const channel of channels) {
+      const request = {
+        channel,
+        max: 10,
+        waitMs: 0,
+        dispatchMode: { kind: 'lease', leaseMs: 60_000 },
+      } as const;
+      const received = await vi.waitFor(() => second.broker.receive(request), PATIENTLY);
+      expect(Buffer.concat(received.map(({ message }) => message.body)).equals(Buffer.concat(bodies))).toBe(
+        true,
+      );
+      await second.broker.settle({ tokens: received, settlement: { kind: 'ack' }, durable: true });
+    }
 
-      const admin = await connect({ servers: nats.url.split(','), ...ADMIN });
-      onTestFinished(() => admin.close());
-      const { streams } = await jetstreamManager(admin);
-      await vi.waitFor(async () => {
-        const { state } = await streams.info('polymq-checkpoint-1');
-        expect(state.messages).toBeLessThan(state.last_seq);
-      }, PATIENTLY);
-      expect(log.lines.filter((line) => /permission/i.test(line))).toEqual([]);
-    },
-  );
+    const admin = await connect({ servers: nats.url.split(','), ...ADMIN });
+    onTestFinished(() => admin.close());
+    const { streams } = await jetstreamManager(admin);
+    await vi.waitFor(async () => {
+      const { state } = await streams.info('polymq-checkpoint-1');
+      expect(state.messages).toBeLessThan(state.last_seq);
+    }, PATIENTLY);
+    expect(log.lines.filter((line) => /permission/i.test(line))).toEqual([]);
+  });
 });
 
 describe.skipIf(natsMissing !== undefined)('a node that lacks one documented permission', () => {

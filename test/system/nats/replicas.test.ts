@@ -6,12 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { SystemClock } from '../../../src/base/clock.js';
 import { openNatsStream } from '../../../src/journal/jetstream/index.js';
 import type { Expected, FencedStream } from '../../../src/journal/jetstream/stream.js';
-import {
-  NATS_RELEASES,
-  natsMissing,
-  startNats,
-  type NatsServers,
-} from '../../support/cluster/nats-server.js';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
 
 const EACH = 10;
 const PATIENTLY = { timeout: 60_000 };
@@ -98,97 +93,94 @@ class Replicated {
   }
 }
 
-describe.skipIf(natsMissing !== undefined).each(NATS_RELEASES)(
-  'a journal on three %s NATS servers',
-  (release) => {
-    let nats: NatsServers;
-    let nc: NatsConnection;
-    beforeAll(async () => {
-      nats = await startNats({ servers: 3, release });
-      // The last server is the one that restarts.
-      nc = await connect({ servers: nats.url.split(',').slice(0, 1) });
-    }, PATIENTLY.timeout);
-    afterAll(async () => {
-      await nc.close();
-      await nats.stop();
-    });
+describe.skipIf(natsMissing !== undefined)('a journal on three NATS servers', () => {
+  let nats: NatsServers;
+  let nc: NatsConnection;
+  beforeAll(async () => {
+    nats = await startNats({ servers: 3 });
+    // The last server is the one that restarts.
+    nc = await connect({ servers: nats.url.split(',').slice(0, 1) });
+  }, PATIENTLY.timeout);
+  afterAll(async () => {
+    await nc.close();
+    await nats.stop();
+  });
 
-    it('does not rely on the answer of one replica', async () => {
-      const { stream } = await Replicated.open(nc, 'believed');
-      expect(stream.mayDiffer).toBe(true);
-    });
+  it('does not rely on the answer of one replica', async () => {
+    const { stream } = await Replicated.open(nc, 'believed');
+    expect(stream.mayDiffer).toBe(true);
+  });
 
-    it('loses no message when a server is re-elected after a fenced leader has written', async () => {
-      const one = await Replicated.open(nc, 'again');
-      const first = await one.leader();
-      for (let i = 0; i < EACH; i++) await one.publish('entries', STALE).catch(() => undefined);
-      await one.ledBy((server) => server !== first);
+  it('loses no message when a server is re-elected after a fenced leader has written', async () => {
+    const one = await Replicated.open(nc, 'again');
+    const first = await one.leader();
+    for (let i = 0; i < EACH; i++) await one.publish('entries', STALE).catch(() => undefined);
+    await one.ledBy((server) => server !== first);
+    await one.append(3);
+    await one.current();
+    await one.ledBy((server) => server === first);
+    await one.append(1);
+    expect(await one.held()).toEqual(one.acknowledged);
+  });
+
+  describe("after one of them has restarted and become the stream's leader", () => {
+    let purged: Replicated;
+    let fenced: Replicated;
+    let full: Replicated;
+
+    async function purge(): Promise<void> {
+      const seqs = { goes: [] as number[], stays: [] as number[], partly: [] as number[] };
+      for (let i = 0; i < EACH; i++)
+        for (const [subject, own] of Object.entries(seqs)) own.push(await purged.publish(subject));
+      await purged.stream.purge('purged.goes', undefined, seqs.goes.slice(2));
+      await purged.stream.purge('purged.partly', seqs.partly.at(-1));
+      for (const seq of [...seqs.goes, ...seqs.partly.slice(0, -1)]) purged.acknowledged.delete(seq);
+      await purged.append(1);
+    }
+
+    /** Publishes two messages that a server would reject, with a change of leader among the last two. */
+    async function refuse(one: Replicated, refused: () => Promise<number>): Promise<void> {
+      const mark = await one.publish('mark', { lastSubjectSeq: 0 });
+      for (let i = 0; i < 2; i++) await refused().catch(() => undefined);
       await one.append(3);
-      await one.current();
-      await one.ledBy((server) => server === first);
+      await one.publish('mark', { lastSubjectSeq: mark });
       await one.append(1);
-      expect(await one.held()).toEqual(one.acknowledged);
+    }
+
+    beforeAll(async () => {
+      const restarted = nats.names.at(-1);
+      [purged, fenced, full] = await Promise.all([
+        Replicated.open(nc, 'purged'),
+        Replicated.open(nc, 'fenced'),
+        Replicated.open(nc, 'full', 50_000),
+      ]);
+      const each = (work: (one: Replicated) => Promise<void>): Promise<unknown> =>
+        Promise.all([purged, fenced, full].map(work));
+      // Move the leadership away first, so that the restart causes no election.
+      await each((one) => one.ledBy((server) => server !== restarted));
+      await purge();
+      await refuse(fenced, () => fenced.publish('entries', STALE));
+      await refuse(full, () => full.publish('entries', { lastSeq: full.lastSeq }, 60_000));
+      await each((one) => one.current());
+      await nats.restart(nats.names.length - 1);
+      await each(async (one) => {
+        await one.append(4);
+        await one.current();
+        await one.ledBy((server) => server === restarted);
+      });
+    }, PATIENTLY.timeout * 2);
+
+    it('has all messages that were not removed', async () => {
+      expect(await purged.held()).toEqual(purged.acknowledged);
     });
 
-    describe("after one of them has restarted and become the stream's leader", () => {
-      let purged: Replicated;
-      let fenced: Replicated;
-      let full: Replicated;
-
-      async function purge(): Promise<void> {
-        const seqs = { goes: [] as number[], stays: [] as number[], partly: [] as number[] };
-        for (let i = 0; i < EACH; i++)
-          for (const [subject, own] of Object.entries(seqs)) own.push(await purged.publish(subject));
-        await purged.stream.purge('purged.goes', undefined, seqs.goes.slice(2));
-        await purged.stream.purge('purged.partly', seqs.partly.at(-1));
-        for (const seq of [...seqs.goes, ...seqs.partly.slice(0, -1)]) purged.acknowledged.delete(seq);
-        await purged.append(1);
-      }
-
-      /** Publishes two messages that a server would reject, with a change of leader among the last two. */
-      async function refuse(one: Replicated, refused: () => Promise<number>): Promise<void> {
-        const mark = await one.publish('mark', { lastSubjectSeq: 0 });
-        for (let i = 0; i < 2; i++) await refused().catch(() => undefined);
-        await one.append(3);
-        await one.publish('mark', { lastSubjectSeq: mark });
-        await one.append(1);
-      }
-
-      beforeAll(async () => {
-        const restarted = nats.names.at(-1);
-        [purged, fenced, full] = await Promise.all([
-          Replicated.open(nc, 'purged'),
-          Replicated.open(nc, 'fenced'),
-          Replicated.open(nc, 'full', 50_000),
-        ]);
-        const each = (work: (one: Replicated) => Promise<void>): Promise<unknown> =>
-          Promise.all([purged, fenced, full].map(work));
-        // Move the leadership away first, so that the restart causes no election.
-        await each((one) => one.ledBy((server) => server !== restarted));
-        await purge();
-        await refuse(fenced, () => fenced.publish('entries', STALE));
-        await refuse(full, () => full.publish('entries', { lastSeq: full.lastSeq }, 60_000));
-        await each((one) => one.current());
-        await nats.restart(nats.names.length - 1);
-        await each(async (one) => {
-          await one.append(4);
-          await one.current();
-          await one.ledBy((server) => server === restarted);
-        });
-      }, PATIENTLY.timeout * 2);
-
-      it('has all messages that were not removed', async () => {
-        expect(await purged.held()).toEqual(purged.acknowledged);
-      });
-
-      it('has every message at its sequence, although a fenced leader has written', async () => {
-        expect(await fenced.held()).toEqual(fenced.acknowledged);
-      });
-
-      it('has every message at its sequence, although some were rejected for lack of space', async () => {
-        expect(full.lastSeq).toBe(10);
-        expect(await full.held()).toEqual(full.acknowledged);
-      });
+    it('has every message at its sequence, although a fenced leader has written', async () => {
+      expect(await fenced.held()).toEqual(fenced.acknowledged);
     });
-  },
-);
+
+    it('has every message at its sequence, although some were rejected for lack of space', async () => {
+      expect(full.lastSeq).toBe(10);
+      expect(await full.held()).toEqual(full.acknowledged);
+    });
+  });
+});

@@ -9,12 +9,7 @@ import { channelName, type ChannelName } from '../../../src/core/channel-name.js
 import { natsStreamNames } from '../../../src/journal/jetstream/index.js';
 import { urlOf } from '../../support/broker/server.js';
 import { startNatsNode } from '../../support/cluster/nats-node.js';
-import {
-  NATS_RELEASES,
-  natsIsAtLeast,
-  startNats,
-  type NatsOptions,
-} from '../../support/cluster/nats-server.js';
+import { natsIsAtLeast, startNats, type NatsOptions } from '../../support/cluster/nats-server.js';
 import { IMPORTED_VARZ } from '../../support/cluster/nats-system-services.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
 
@@ -25,6 +20,9 @@ const ACCOUNT_LIMIT = `accounts { APP { jetstream { max_file: ${LIMIT_BYTES} }, 
 const PATIENT = { timeout: 60_000, interval: 200 };
 const QUEUES = ['a', 'b', 'c'].map((name) => channelName(name));
 const body = randomBytes(MIB / 4);
+
+/** These servers report their settings, and do not sync. */
+const UNSYNCED = { config: { store: { engine: 'nats', sync: 'interval' } } } as const;
 
 async function startServers(options: NatsOptions) {
   const nats = await startNats(options);
@@ -57,8 +55,8 @@ describe('the storage of NATS', () => {
     'refuses a burst before %s, and accepts sends again when it is drained',
     async (_, options) => {
       const settings = { ...(await startServers(options)), partitions: 3 };
-      const first = await startNatsNode(settings);
-      const nodes = [first, await startNatsNode(settings)];
+      const first = await startNatsNode(settings, UNSYNCED);
+      const nodes = [first, await startNatsNode(settings, UNSYNCED)];
       await expect.poll(() => nodes.map((node) => node.partitions?.length), PATIENT).toEqual([2, 1]);
       for (const node of nodes)
         await expect.poll(() => freeBytesOf(node), PATIENT).toBeLessThanOrEqual(LIMIT_BYTES);
@@ -106,7 +104,7 @@ describe('the storage of NATS', () => {
         config: IMPORTED_VARZ,
       });
       onTestFinished(() => nats.stop());
-      const { broker } = await startNatsNode({ url: nats.url, leaseMs: 30_000 });
+      const { broker } = await startNatsNode({ url: nats.url, leaseMs: 30_000 }, UNSYNCED);
       const send = () => broker.send([{ channel: channelName('a'), body }], { createMissing: true });
       await send();
 
@@ -124,8 +122,8 @@ describe('the storage of NATS', () => {
     90_000,
   );
 
-  it.each(NATS_RELEASES.flatMap((release) => ([1, 3] as const).map((servers) => ({ release, servers }))))(
-    'is measured on $servers $release servers without monitoring, and no stream is left behind',
+  it.each([{ servers: 1 }, { servers: 3 }] as const)(
+    'is measured on $servers servers without monitoring, and no stream is left behind',
     async (options) => {
       const settings = await startServers({ ...options, jetstream: SERVER_LIMIT });
       const node = await startNatsNode(settings);

@@ -1,7 +1,5 @@
 /** The first NATS server release, as major and minor version, with each feature. This is the only place that compares versions. */
 const FIRST_RELEASE = {
-  /** `sync_interval: always`. Without it, a server acknowledges a write before it is on disk. There is no work-around, only a warning. */
-  syncAlways: [2, 10],
   /**
    * A replica that restarts replays a purge with its subject and bound. Up to 2.9.17 it purges the whole stream instead (nats-server
    * issue 4196). Work-around: `delete-each.ts`.
