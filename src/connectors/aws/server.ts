@@ -1,4 +1,5 @@
 import { CaptureStore } from './sns/capture/capture-store.js';
+import { warnOfStoredPolicies } from './sns/topics/data-protection-policy.js';
 import type { Timer } from '../../base/clock.js';
 import { browserGuard, type GetKind } from '../../transport/browser-guard/guard.js';
 import type { ConnectorStatus, SavedResources } from '../kit/connector.js';
@@ -81,20 +82,19 @@ export class AwsServer implements ProtocolServer<Http1Server> {
       secure: tls !== undefined && !tls.allowPlain,
     });
     const lazy = new LazyServices(() => this.#ownServices);
-    const services = createContext(context, config, () => originOf(place()));
+    const functions = triggers?.functions;
+    const services = { ...createContext(context, config, () => originOf(place())), functions };
     // Background work has no request to take a region from, and a declared subscription has no region of its own.
     const background = { ...services, config: configFor(config, { region: defaultRegion(config) }) };
-    const functions = triggers?.functions;
     // Other nodes may publish as soon as the calls below are served, so the subscriptions are indexed first.
     services.topics.start();
     this.#services = {
       ...services,
-      functions,
       lazy,
       authentication: new Authentication(context.credentials, clock, context.identity),
       attempts: new ReceiveAttempts(),
       moveTasks: new MoveTasks(services),
-      webhooks: new Webhooks({ ...background, functions }),
+      webhooks: new Webhooks(background),
       fifoPublishes: serveFifoPublishes(services),
       eventBridge: () => lazy.get('events'),
       scheduler: () => lazy.get('scheduler'),
@@ -171,6 +171,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
     this.#isWorking = true;
     for (const workers of this.#workers) workers.start();
     this.#services.functions?.checkHosts();
+    warnOfStoredPolicies(this.#services);
     this.#services.lazy.startWorkers();
   }
 
@@ -320,7 +321,7 @@ function createContext(
   context: ServerContext,
   config: AwsConfig,
   origin: () => string,
-): PublishContext & Pick<EndpointContext, 'counters'> {
+): Omit<PublishContext, 'functions'> & Pick<EndpointContext, 'counters'> {
   const { ownBroker: broker, faults, strict, relaxed, placement, events, clients, clock, ids, log } = context;
   return {
     broker,

@@ -9,7 +9,6 @@ import {
   DeleteEndpointCommand,
   DeletePlatformApplicationCommand,
   DeleteSMSSandboxPhoneNumberCommand,
-  GetDataProtectionPolicyCommand,
   GetEndpointAttributesCommand,
   GetPlatformApplicationAttributesCommand,
   GetSMSAttributesCommand,
@@ -26,7 +25,6 @@ import {
   OptInPhoneNumberCommand,
   PublishBatchCommand,
   PublishCommand,
-  PutDataProtectionPolicyCommand,
   RemovePermissionCommand,
   SetEndpointAttributesCommand,
   SetPlatformApplicationAttributesCommand,
@@ -183,18 +181,6 @@ describe('topics', () => {
     );
     await server.sns.send(new RemovePermissionCommand({ TopicArn, Label: 'l' }));
     expect(await statements()).toHaveLength(1);
-  });
-
-  it('carry a data protection policy', async () => {
-    const ResourceArn = await topics.create();
-    const DataProtectionPolicy = '{"Name":"p","Version":"2021-06-01","Statement":[]}';
-    const get = new GetDataProtectionPolicyCommand({ ResourceArn });
-    expect((await server.sns.send(get)).DataProtectionPolicy).toBe('');
-    const put = (text: string) =>
-      server.sns.send(new PutDataProtectionPolicyCommand({ ResourceArn, DataProtectionPolicy: text }));
-    await put(DataProtectionPolicy);
-    expect((await server.sns.send(get)).DataProtectionPolicy).toBe(DataProtectionPolicy);
-    expect((await refusal(put('x'))).code).toBe('InvalidParameterException');
   });
 
   it('are limited to 1,000 FIFO topics, and deleting one makes room', async () => {

@@ -70,19 +70,6 @@ async function start({
 
 type Rig = Awaited<ReturnType<typeof start>>;
 
-it('dead-letters the events for a target of a service that Polymq lacks', async () => {
-  const { rule, put, take, depth } = await start();
-  await rule('a', 'r', SHOP, { Arn: arnOf('kinesis', 'stream/s'), ...DEAD });
-  const id = await put('a');
-  await expect.poll(() => depth('sqs.dead'), SOON).toBe(1);
-  expect(await take('dead')).toMatchObject([
-    {
-      Body: expect.stringContaining(id),
-      MessageAttributes: { ERROR_MESSAGE: { StringValue: expect.stringContaining('this kind of target') } },
-    },
-  ]);
-});
-
 it.each([
   ['is above its MaximumMessageSize', 'x'.repeat(2000)],
   ['would be above it with the reason for the failure', 'x'.repeat(750)],

@@ -53,6 +53,7 @@ beforeAll(async () => {
       connectors: {
         aws: {
           region: 'us-east-1',
+          captureDeliveries: true,
           queues: [
             { name: 'jobs' },
             { name: 'dead' },

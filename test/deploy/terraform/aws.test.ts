@@ -22,7 +22,8 @@ it.skipIf(terraform === undefined || mirror === undefined)(
   async () => {
     const server = await startAwsServer({
       // The provider takes no ARN whose region has another form than AWS's.
-      config: { region: 'us-east-1', credentials: [{ ...CREDENTIALS }] },
+      // A data protection policy needs `captureDeliveries`.
+      config: { region: 'us-east-1', captureDeliveries: true, credentials: [{ ...CREDENTIALS }] },
     });
     const folder = temporaryFolder();
     cpSync(join(import.meta.dirname, '../../clients/aws/programs', 'terraform'), folder.path, {

@@ -171,6 +171,7 @@ export const awsConfigSchema = v.object({
   captureDeliveries: relaxedInDev(
     switchSetting(
       'Accept SNS SMS, e-mail and mobile push, and keep what would be sent in memory for inspection. Nothing is sent. ' +
+        "Also accept a rule's or schedule's target that Polymq cannot deliver to, whose messages are dropped, and an SNS data protection policy, which is not enforced. " +
         'Not available in a cluster.',
     ),
     true,

@@ -7,7 +7,7 @@ import { TIMEOUT_SECONDS_MAX } from '../config/triggers-schema.js';
 import { AwsError } from '../wire/error.js';
 import { mayDeliver } from '../targets/run-as.js';
 import { deliveryCall, queueMessage } from '../targets/queue-message.js';
-import { destinationOf, permanentFailure, UNSUPPORTED_TARGET, type Attempt } from '../event-model/target.js';
+import { destinationOf, permanentFailure, type Attempt } from '../event-model/target.js';
 import {
   ASYNC_DROP_REASON,
   ASYNC_RETRY_DELAYS_MS,
@@ -22,6 +22,9 @@ import type { Functions } from '../functions/functions.js';
 import { type Job, reportCall } from '../targets/job.js';
 import type { OutgoingMessage } from '../../../core/message.js';
 import type { SendOutcome } from '../../../core/queue-types.js';
+import { undeliverableReason } from '../event-model/deliverable.js';
+import type { Handler } from '../functions/handler.js';
+import { afterUndeliverable } from './retries.js';
 import { isTransient } from '../shared/errors.js';
 import { abortedOutcome } from '../../kit/delivery/outcome.js';
 
@@ -32,12 +35,14 @@ export interface DeliveryContext extends ForwardingContext, EventsContext {
 
 /** Queues and topics get their message before the first `await`, which keeps the order of the hand-overs. */
 export async function attempt(job: Job<DeliveryContext>): Promise<Attempt> {
+  const undeliverable = undeliverableReason(job.services, job.handOver.target);
+  if (undeliverable !== undefined) return afterUndeliverable(job, undeliverable);
   if (job.handOver.failure !== undefined) return job.handOver.failure;
   const { kind, key } = destinationOf(job.services.config, job.handOver.target.Arn);
-  if (kind === 'other') return UNSUPPORTED_TARGET;
   if (kind === 'queue') return sendToQueue(job, key);
   if (kind === 'topic') return publishToTopic(job, key);
-  if (kind === 'function') return invokeFunction(job, key);
+  const handler = kind === 'function' ? job.services.functions?.find(key) : undefined;
+  if (handler !== undefined) return invokeFunction(job, key, handler);
   return (await job.services.eventBridge()).attempt(job);
 }
 
@@ -90,14 +95,8 @@ async function publishToTopic(
   }
 }
 
-async function invokeFunction(job: Job<DeliveryContext>, name: string): Promise<Attempt> {
+async function invokeFunction(job: Job<DeliveryContext>, name: string, handler: Handler): Promise<Attempt> {
   const { services, handOver, signals } = job;
-  const handler = services.functions?.find(name);
-  if (handler === undefined)
-    return permanentFailure(
-      'NO_RESOURCE',
-      `the function '${name}' is not in the configuration's list \`functions\``,
-    );
   if (!(await handler.slots.take(signals.closing))) return { kind: 'interrupted', cause: 'unsent' };
   try {
     if (!mayDeliver(services, handOver)) return { kind: 'interrupted', cause: 'unsent' };

@@ -4,7 +4,7 @@ import type { OutgoingMessage } from '../../../core/message.js';
 import type { RetryDecision } from '../../kit/delivery/outcome.js';
 import { FIFO_SUFFIX, queueKeyOfArn } from '../shared/names.js';
 import { queueMessage } from '../targets/queue-message.js';
-import { UNTIL_ALLOWED, waitOutcome } from '../shared/kept-messages.js';
+import { setAside, UNTIL_ALLOWED, waitOutcome } from '../shared/kept-messages.js';
 import { permanentFailure, type Attempt, type Failure } from '../event-model/target.js';
 import { EVENT_AGE_SECONDS_MAX, RETRIES_MAX, type Job } from '../targets/job.js';
 import type { QueueContext } from '../sqs/queues/queue-registry.js';
@@ -39,6 +39,18 @@ export function afterBlockedHost(job: Job<QueueContext>, failure: Failure): Atte
   if (expiryTime(services.clock) - delivery.enqueuedAt < MaximumEventAgeInSeconds * 1000)
     return waitOutcome(services, delivery, `${failure.reason}; ${UNTIL_ALLOWED}`);
   return permanentFailure(failure.code, `MaximumEventAgeInSeconds is reached: ${failure.reason}`);
+}
+
+/**
+ * Polymq lacks the target's service or function. The target was stored by an earlier release or under another configuration, and nobody
+ * has agreed to lose its messages. So one that cannot be dead-lettered is set aside, unless such targets are accepted, as in `dev`.
+ */
+export function afterUndeliverable(job: Job<QueueContext>, reason: string): Attempt | Promise<Attempt> {
+  const { services, delivery, handOver } = job;
+  const failure = permanentFailure('NO_RESOURCE', reason);
+  if (services.config.captureDeliveries || canDeadLetter(job, failure)) return failure;
+  const { queue, sender, target } = handOver;
+  return setAside(services, queue, delivery, `${sender} to ${target.Arn}: ${reason}`);
 }
 
 function canDeadLetter(job: Job<QueueContext>, failure: Failure): boolean {

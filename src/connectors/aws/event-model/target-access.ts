@@ -6,7 +6,6 @@ import type { AwsConfig } from '../config/config.js';
 import { SQS_PREFIX } from '../shared/names.js';
 import { busChannel, destinationResource } from './events/names.js';
 import { destinationOf, type Destination, type TargetDescription } from './target.js';
-import type { AwsContext } from '../shared/context.js';
 
 /** A destination's name in access rules and traces. Undefined for a function, and for a service that Polymq lacks. */
 export function channelOf({ kind, key }: Destination): ChannelName | undefined {
@@ -37,13 +36,4 @@ export function hasNewDestination(
     ({ Arn, DeadLetterConfig }) =>
       !before.some((one) => one.Arn === Arn && one.DeadLetterConfig?.Arn === DeadLetterConfig?.Arn),
   );
-}
-
-/** A target of a service that Polymq lacks is accepted with a warning, so that a stack which has one can be deployed. */
-export function warnIfUnsupported({ config, log }: AwsContext, { Arn }: TargetDescription): void {
-  if (destinationOf(config, Arn).kind === 'other')
-    log.warn(
-      'Polymq cannot deliver to this kind of EventBridge or Scheduler target, and will dead-letter or drop its messages',
-      { target: Arn },
-    );
 }

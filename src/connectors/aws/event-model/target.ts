@@ -91,11 +91,6 @@ export function permanentFailure(code: string, reason: string): Failure {
   return { kind: 'failure', code, reason, isTemporary: false };
 }
 
-export const UNSUPPORTED_TARGET = permanentFailure(
-  'NO_RESOURCE',
-  'Polymq cannot deliver to this kind of target, only to SQS, SNS, buses, functions and API destinations',
-);
-
 /** The resource that a target's ARN names. `key` is a function's name, or the ARN itself for a service that Polymq lacks. */
 export interface Destination {
   readonly kind: 'queue' | 'topic' | 'bus' | 'function' | 'api-destination' | 'other';

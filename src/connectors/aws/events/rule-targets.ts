@@ -21,8 +21,13 @@ import {
 import { invalid, limitExceeded } from '../shared/events-errors.js';
 import { RULE_KIND, type RuleRecord, type RuleTarget } from '../event-model/events/records.js';
 import { isJsonPath } from '../shared/json-path.js';
-import { undeclaredPlaceholder, isPlaceholderName, withPlaceholdersAs } from './routing/target-input.js';
-import { warnIfUnsupported } from '../event-model/target-access.js';
+import {
+  undeclaredPlaceholder,
+  isMalformedTemplate,
+  isPlaceholderName,
+  withPlaceholdersAs,
+} from './routing/target-input.js';
+import { requireDeliverable } from '../event-model/deliverable.js';
 import { destinationOf } from '../event-model/target.js';
 import { escapedPlaceholders, isFromAwsClient, isInOtherRegion } from '../shared/lenience.js';
 import { partsOfRuleKey } from '../event-model/events/names.js';
@@ -36,6 +41,7 @@ const PATHS_MAX = 100;
 const TARGET_CHARS_MAX = 64 * 1024;
 
 const HTTP_PARAMETER_CHARS_MAX = 512;
+const OWN_BUS = 'Source EventBus and Target EventBus must not be the same';
 const PATH_KEY = /^[\w-]{1,256}$/;
 /** A JSON string, in which AWS also takes line breaks. */
 const STRING = /"(?:[^"\\]|\\[^])*"/g;
@@ -67,9 +73,25 @@ export function withTargets(
   for (const target of given) {
     checkTarget(services.config, target);
     checkTargetStrictly(call, rule, target);
-    warnIfUnsupported(services, target);
+    requireDeliverable(services, target, invalid);
+    const hopeless = services.config.captureDeliveries
+      ? undefined
+      : whyHopeless(services.config, rule, target);
+    if (hopeless !== undefined) throw invalid(`${hopeless} (target ${target.Id} of the rule ${rule}).`);
   }
   return [...targets.values()];
+}
+
+/** Why every delivery to a valid target would fail. Without namespaces, a bus of the same name in any region is the rule's own. */
+function whyHopeless(config: AwsConfig, rule: string, target: RuleTarget): string | undefined {
+  const { Arn, SqsParameters, InputTransformer } = target;
+  const { kind, key } = destinationOf(config, Arn);
+  if (kind === 'bus' && key === partsOfRuleKey(rule).bus) return OWN_BUS;
+  if (kind === 'topic' && key.endsWith(FIFO_SUFFIX) && SqsParameters?.MessageGroupId === undefined)
+    return 'A FIFO topic needs SqsParameters.MessageGroupId';
+  if (InputTransformer !== undefined && isMalformedTemplate(InputTransformer.InputTemplate))
+    return 'Invalid InputTemplate: it begins like JSON, but never gives valid JSON';
+  return undefined;
 }
 
 /** Checks the types and bounds of the fields that Polymq reads. Fields that are `null` are left out. */
@@ -165,8 +187,7 @@ function* arnProblems(call: Call, rule: string, target: RuleTarget): Iterable<Pr
   // Without namespaces, an ARN of another region or account is another bus on AWS.
   const isHere =
     config.defaultNamespace !== undefined || Arn.includes(`:${config.region}:${config.accountId}:`);
-  if (kind === 'bus' && key === partsOfRuleKey(rule).bus && isHere)
-    yield ['events-target-own-bus', 'Source EventBus and Target EventBus must not be the same'];
+  if (kind === 'bus' && key === partsOfRuleKey(rule).bus && isHere) yield ['events-target-own-bus', OWN_BUS];
   if (service === 's3' || (kind === 'topic' && key.endsWith(FIFO_SUFFIX)))
     yield [
       'events-target-service',

@@ -62,7 +62,7 @@ export const EVENTS_POINTS = strictPoints('EventBridge', {
   },
   'events-input-template': {
     rule: 'An `InputTemplate` must be JSON when each placeholder is `null`. Text needs quotes around it, and a placeholder cannot be a key.',
-    otherwise: 'Text is delivered. Malformed JSON fails at each delivery.',
+    otherwise: 'Text is delivered. In `dev`, malformed JSON is accepted, and fails at each delivery.',
     source:
       '[Input transformation](https://docs.aws.amazon.com/eventbridge/latest/userguide/eb-transform-target-input.html)',
   },
@@ -91,7 +91,7 @@ export const EVENTS_POINTS = strictPoints('EventBridge', {
   },
   'events-target-own-bus': {
     rule: "A rule's target must not be its own bus.",
-    otherwise: 'It is accepted, and each delivery fails.',
+    otherwise: 'In `dev`, it is accepted, and each delivery fails.',
     source: "AWS's error `Source EventBus and Target EventBus must not be the same`",
   },
   'events-target-service': {

@@ -312,7 +312,10 @@ export class PlannedEvents {
       this.#host.note(place, `the bus '${bus}' of the account ${account} becomes the local bus of that name`);
     if (typeof bus === 'string') this.#requireBus(place, bus);
     if (typeof arn === 'string' && !/:aws-sdk:(sqs|sns|eventbridge|lambda):/.test(arn))
-      this.#host.note(place, 'Polymq cannot deliver to this kind of target, so it drops what is sent there');
+      this.#host.note(
+        place,
+        'Polymq cannot deliver to this kind of target: `dev` drops what is sent there, and `serve` refuses it',
+      );
     const exists = (kind: 'queue' | 'topic' | 'function', name: unknown): boolean =>
       typeof name !== 'string' || this.#host.require(place, kind, name);
     return (

@@ -7,6 +7,7 @@ import type { DeliveryContext } from '../deliveries/attempts.js';
 
 /** The contexts of all services together. Only the code that dispatches requests to them, or starts them, has it. */
 export interface EndpointContext extends SqsContext, SnsContext, DeliveryContext, SchedulerContext {
+  readonly functions: SnsContext['functions'];
   /** `faults` counts the requests that were refused or failed. */
   readonly counters: FanOutCounters & { faults: number };
   readonly lazy: LazyServices;

@@ -5,7 +5,8 @@ import { nameOfKey } from '../../kit/access/namespaces.js';
 import type { Listing } from '../../kit/resources/listing.js';
 import { whole } from '../../../input/schemas/shapes.js';
 import type { AwsConfig } from '../config/config.js';
-import { warnIfUnsupported } from '../event-model/target-access.js';
+import { requireDeliverable } from '../event-model/deliverable.js';
+import { destinationOf } from '../event-model/target.js';
 import { keyOf } from '../shared/namespaces.js';
 import type { Call } from '../shared/calls/operation.js';
 import { pageOf, type Page } from '../shared/calls/paging.js';
@@ -27,7 +28,7 @@ import {
 } from '../event-model/scheduler/schedule-input.js';
 import { SCHEDULER_POINTS } from '../event-model/scheduler/strict-points.js';
 import { realTime } from '../../../base/clock.js';
-import { tryParseJson } from '../../../base/json.js';
+import { tryParseJson, tryParseObject } from '../../../base/json.js';
 import { escapedPlaceholders, isFromAwsClient } from '../shared/lenience.js';
 import { FIFO_SUFFIX } from '../shared/names.js';
 import { START_GRACE_MS, timetableOfSchedule } from '../event-model/timing/timetable.js';
@@ -98,9 +99,25 @@ export function checkedSettings(call: Call, key: string): ScheduleSettings {
   const { input, services } = call;
   const { config } = services;
   const settings = readSettings(input);
-  for (const target of scheduleTargets(config, key, settings)) warnIfUnsupported(services, target);
   checkScheduleStrictly(call, key, settings);
+  // An update repeats the target, and it must be possible to disable a schedule whose target would now be refused.
+  const stored = services.broker.registry.get<ScheduleRecord>(SCHEDULE_KIND, key)?.value.settings;
+  if (settings.State !== 'DISABLED' || stored?.Target.Arn !== settings.Target.Arn)
+    requireWorkingTarget(call, key, settings);
   return settings;
+}
+
+function requireWorkingTarget({ services }: Call, key: string, settings: ScheduleSettings): void {
+  const { config } = services;
+  for (const target of scheduleTargets(config, key, settings)) requireDeliverable(services, target, invalid);
+  const { Arn, Input } = settings.Target;
+  const isBus = destinationOf(config, Arn).kind === 'bus';
+  if (isBus && !config.captureDeliveries && tryParseObject(withPlaceholdersFilled(Input)) === undefined)
+    throw invalid(`The Input for an event bus must be a JSON object (schedule ${key}).`);
+}
+
+function withPlaceholdersFilled(input: string | undefined): string {
+  return input?.replace(/<aws\.scheduler\.[a-z-]+>/g, '1') ?? '{}';
 }
 
 /** `current` with the request's `Tags`. */
@@ -180,8 +197,7 @@ function* targetProblems(target: ScheduleTarget): Iterable<Problem> {
     yield ['scheduler-target-service', `${service} is not a supported service for a target`];
   if (service === 'scheduler' && /^[A-Z]/.test(action))
     yield ['scheduler-target-service', `The api ${action} is not valid, because it must begin in lower case`];
-  const filled = Input?.replace(/<aws\.scheduler\.[a-z-]+>/g, '1') ?? '{}';
-  if (JSON_SERVICES.includes(service) && tryParseJson(filled) === undefined)
+  if (JSON_SERVICES.includes(service) && tryParseJson(withPlaceholdersFilled(Input)) === undefined)
     yield ['scheduler-input-json', 'JSON syntax error in input for the target'];
   const escaped = escapedPlaceholders(Input ?? '').find((name) => name.startsWith('aws.scheduler.'));
   if (escaped !== undefined)

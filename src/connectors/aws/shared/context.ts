@@ -27,6 +27,8 @@ export interface AwsContext {
   readonly strict: StrictMode;
   readonly relaxed: RelaxedSettings;
   readonly config: AwsConfig;
+  /** Undefined if the configuration has neither functions nor triggers. */
+  readonly functions: { find(name: string): object | undefined } | undefined;
   /** The base URL of links when no request shows which host the client used: the advertised URL, or else the certificate's host or localhost. */
   readonly origin: () => string;
 }

@@ -32,7 +32,7 @@ export function waitOutcome(
   return { kind: 'interrupted', cause: 'unsent', delayMs, error: reason };
 }
 
-/** Moves a message that a client has sent to one of the connector's own queues, and that is of no use there, to a native queue. */
+/** Moves a message that is of no use in one of the connector's own queues to a native queue. */
 export async function setAside(
   { broker, clock, events, log }: Pick<AwsContext, 'broker' | 'clock' | 'events' | 'log'>,
   queue: ChannelName,

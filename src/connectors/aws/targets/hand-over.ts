@@ -5,7 +5,8 @@ import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
 import { ensureDeliveryQueue, hasDeliveryQueue, pendingMessage } from './delivery-queue.js';
 import { mayDeliver } from './run-as.js';
 import { queueMessage, type LastBody } from './queue-message.js';
-import { destinationOf, UNSUPPORTED_TARGET, type HandOver } from '../event-model/target.js';
+import { destinationOf, type HandOver } from '../event-model/target.js';
+import { undeliverableReason } from '../event-model/deliverable.js';
 import type { Copies } from '../../kit/portable/writer.js';
 import type { QueueContext } from '../sqs/queues/queue-registry.js';
 import type { AwsContext } from '../shared/context.js';
@@ -35,7 +36,7 @@ interface Planned {
  * Hands payloads to their targets, and resolves when that is durable. It works on any node, with the connector's own broker.
  *
  * A payload for an SQS queue is stored there at once. Any other, and one with `once`, is stored in its `queue`, which is created if it is
- * missing. `Deliveries` then delivers, retries and dead-letters it. A payload for a target that Polymq lacks can only be dead-lettered.
+ * missing. `Deliveries` then delivers, retries and dead-letters it.
  * Calls are stored in their order, except while a queue is being created or with `TARGETS_PER_STEP` or more payloads.
  * If one rejects, repeat it: nothing is lost.
  */
@@ -88,8 +89,8 @@ export function handOverCopies(services: QueueContext, handOvers: readonly HandO
 function plan(services: QueueContext, one: HandOver, last: LastBody): Planned | undefined {
   const { config, events, clock } = services;
   const { kind, key } = destinationOf(config, one.target.Arn);
-  if (kind === 'other' && one.target.DeadLetterConfig?.Arn === undefined) {
-    const reason = `${one.sender}: ${UNSUPPORTED_TARGET.reason}`;
+  if (kind === 'other' && config.captureDeliveries && one.target.DeadLetterConfig?.Arn === undefined) {
+    const reason = `${one.sender}: ${undeliverableReason(services, one.target)}`;
     events.drop('undeliverable', () => ({
       at: clock.now(),
       resource: one.queue,

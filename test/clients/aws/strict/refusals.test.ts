@@ -191,7 +191,11 @@ const REFUSED: typeof WITH_SETTINGS = [
     target({ HttpParameters: { HeaderParameters: { a: 'x'.repeat(513) } } }),
   ],
   ['events-target-role', 'Validation', target({ Arn: arnOf('events', 'event-bus/other') })],
-  ['events-target-role', 'Validation', target({ Arn: arnOf('kinesis', 'stream/s') })],
+  [
+    'events-target-role',
+    'Validation',
+    target({ Arn: 'arn:aws:events:eu-west-1:000000000000:event-bus/other' }),
+  ],
   ['events-target-role', 'Validation', targetOfRuleWithRole(arnOf('events', 'event-bus/other'))],
   ['events-target-own-bus', 'Validation', target({ Arn: arnOf('events', 'event-bus/default'), RoleArn })],
   ['events-target-service', 'Validation', target({ Arn: arnOf('sns', 'news.fifo') })],

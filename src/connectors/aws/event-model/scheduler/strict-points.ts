@@ -18,7 +18,7 @@ export const SCHEDULER_POINTS = strictPoints('EventBridge Scheduler', {
   },
   'scheduler-input-json': {
     rule: 'The `Input` for a function, a state machine or a bus must be JSON.',
-    otherwise: 'It is accepted.',
+    otherwise: 'It is accepted, for a bus only in `dev`.',
     source: '[Target](https://docs.aws.amazon.com/scheduler/latest/APIReference/API_Target.html)',
   },
   'scheduler-escaped-placeholder': {
@@ -29,7 +29,7 @@ export const SCHEDULER_POINTS = strictPoints('EventBridge Scheduler', {
   },
   'scheduler-target-service': {
     rule: 'A bucket or a DynamoDB table needs a universal target, and the action of a universal target begins in lower case.',
-    otherwise: 'It is accepted, and gets nothing.',
+    otherwise: 'In `dev`, it is accepted, and gets nothing.',
     source: "AWS's error `dynamodb is not a supported service for a target`",
   },
   'scheduler-sqs-parameters': {

@@ -12,6 +12,7 @@ import { servicesOfKey } from '../../shared/calls/in-process-call.js';
 import { archiveChannel } from '../../event-model/events/names.js';
 import type { IncomingEvent } from '../routing/router.js';
 import { channelOf } from '../../event-model/target-access.js';
+import { undeliverableReason } from '../../event-model/deliverable.js';
 import { destinationOf } from '../../event-model/target.js';
 import type { AwsContext } from '../../shared/context.js';
 import type { EventsContext } from '../context.js';
@@ -56,8 +57,7 @@ export async function preview(
     .flatMap(({ incoming, ruleSet, rules, handOvers }): Destination[] => [
       ...handOvers.map(({ target, sender: via, failure }) => {
         const destination = destinationOf(services.config, target.Arn);
-        const reason =
-          destination.kind === 'other' ? 'Polymq cannot deliver to this kind of target' : failure?.reason;
+        const reason = undeliverableReason(services, target) ?? failure?.reason;
         return { channel: channelOf(destination), endpoint: target.Arn, via, reason };
       }),
       ...rules.flatMap(({ name, record }) =>

@@ -147,3 +147,8 @@ function fill(template: string, jsonOf: (name: string) => string | undefined): s
     );
   return payload;
 }
+
+/** Whether the template gives invalid JSON with strings and with numbers in its placeholders. */
+export function isMalformedTemplate(template: string): boolean {
+  return ['""', '1'].every((json) => typeof fill(template, () => json) !== 'string');
+}

@@ -55,7 +55,7 @@ export const SCHEDULE: KindDescription = {
     field(
       'target.arn',
       'text',
-      'Any other target, such as arn:aws:scheduler:::aws-sdk:sqs:sendMessage.',
+      'A target by its ARN, such as arn:aws:scheduler:::aws-sdk:sqs:sendMessage.',
       ADVANCED,
     ),
     field('target.messageGroupId', 'text', 'The message group in a FIFO queue.', ADVANCED),

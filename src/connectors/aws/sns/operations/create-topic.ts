@@ -33,8 +33,7 @@ export const createTopic = retriedOperation<TopicContext>({
     const name = keyOf(services.config, givenName);
     const tags = Object.fromEntries(readTags(input));
     const policy = optionalText(input, 'DataProtectionPolicy') ?? '';
-    const dataProtectionPolicy =
-      policy === '' ? undefined : readDataProtectionPolicy(policy, call.services.log);
+    const dataProtectionPolicy = policy === '' ? undefined : readDataProtectionPolicy(policy, services);
     const answer = { TopicArn: topicArn(services.config, name) };
     const known = services.topics.find(name);
     if (known !== undefined && known.record.isImplied !== true) {

@@ -8,7 +8,7 @@ import { readDataProtectionPolicy } from '../topics/data-protection-policy.js';
 import { updateTopic } from '../topics/update-topic.js';
 import type { TopicContext } from '../topics/topic-registry.js';
 
-/** PutDataProtectionPolicy: the policy is stored but not enforced. An empty one removes it. */
+/** PutDataProtectionPolicy: Polymq enforces none, so only `dev` stores one. An empty policy removes it. */
 export const putDataProtectionPolicy = operation<TopicContext>({
   name: 'PutDataProtectionPolicy',
   access: onTopic('manage', 'effects', 'ResourceArn'),
@@ -19,7 +19,7 @@ export const putDataProtectionPolicy = operation<TopicContext>({
     const find = () => topicOf(call, input, 'ResourceArn');
     const text = optionalText(input, 'DataProtectionPolicy');
     if (text === undefined) throw invalidSnsParameter('DataProtectionPolicy');
-    const dataProtectionPolicy = text === '' ? undefined : readDataProtectionPolicy(text, call.services.log);
+    const dataProtectionPolicy = text === '' ? undefined : readDataProtectionPolicy(text, call.services);
     if (find().fifo) {
       throw invalidSnsParameter('DataProtectionPolicy Reason: not supported for FIFO topics');
     }
