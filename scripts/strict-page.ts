@@ -15,8 +15,7 @@ const HEAD = `# Strict mode
 <!-- Written by \`npm run generate -- settings\` from the files named strict-points.ts; do not edit. -->
 
 By default, Polymq accepts some requests that AWS, Azure, Google, RabbitMQ or Kafka would refuse, so a test can pass and the deployment fail.
-It also accepts some test checks that can never fail, such as one on a misspelt channel. In strict mode such a request gets the real service's error,
-and such a check fails. Turn it on for new tests.
+In strict mode such a request gets the real service's error. Turn it on for new tests.
 
 | Where | How to turn it on |
 | - | - |

@@ -163,7 +163,7 @@ class Faults:
     def add(self, channel: str, kind: str, **options: Unpack[FaultOptions]) -> Fault:
         """Without `count` and `probability`, the fault applies every time."""
         request = to_request({"channel": channel, "kind": kind, **options})
-        return to_fault(emit_warnings(self._api.call("POST", "faults", request)))
+        return to_fault(self._api.call("POST", "faults", request))
 
     def list(self) -> Sequence[Fault]:
         return [to_fault(fault) for fault in self._api.call("GET", "faults")["faults"]]

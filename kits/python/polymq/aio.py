@@ -85,7 +85,7 @@ class AsyncFaults:
 
     async def add(self, channel: str, kind: str, **options: Unpack[FaultOptions]) -> Fault:
         request = to_request({"channel": channel, "kind": kind, **options})
-        return to_fault(emit_warnings(await self._api.call_async("POST", "faults", request)))
+        return to_fault(await self._api.call_async("POST", "faults", request))
 
     async def list(self) -> Sequence[Fault]:
         return [to_fault(fault) for fault in (await self._api.call_async("GET", "faults"))["faults"]]

@@ -190,8 +190,6 @@ export interface Fault extends FaultInput {
   readonly id: string;
   /** How often it has applied. */
   readonly applied: number;
-  /** In the result of `add`: why the fault may never apply. Strict mode rejects instead. */
-  readonly warnings?: readonly string[];
 }
 
 /** The variables that point clients at the broker. Those of a disabled connector are absent. */

@@ -3,13 +3,13 @@ import { strictPoints } from './points.js';
 import { STRICT_LIMITS, StrictMode } from './strict-mode.js';
 
 const ROW = { rule: 'A rule.', otherwise: 'It passes.', source: 'The manual' };
-const POINTS = strictPoints('Tests', { 'unknown-channel': ROW, 'inapplicable-fault': ROW });
+const POINTS = strictPoints('Tests', { 'first-rule': ROW, 'second-rule': ROW });
 
 describe('strict mode', () => {
   it("throws when it is on, with the protocol's error if there is one", () => {
     const strict = new StrictMode(true, { warn: vi.fn() });
-    expect(() => strict.hit(POINTS['unknown-channel'], 'a', 'No a.')).toThrow('No a.');
-    expect(() => strict.hit(POINTS['unknown-channel'], 'a', 'No a.', (text) => new RangeError(text))).toThrow(
+    expect(() => strict.hit(POINTS['first-rule'], 'a', 'No a.')).toThrow('No a.');
+    expect(() => strict.hit(POINTS['first-rule'], 'a', 'No a.', (text) => new RangeError(text))).toThrow(
       RangeError,
     );
   });
@@ -43,17 +43,16 @@ describe('strict mode', () => {
   it('logs once how to turn off a point that has taken effect', () => {
     const warn = vi.fn();
     const strict = new StrictMode(true, { warn });
-    for (const resource of ['a', 'b']) strict.applies(POINTS['unknown-channel'], resource, 'No.');
+    for (const resource of ['a', 'b']) strict.applies(POINTS['first-rule'], resource, 'No.');
     expect(warn.mock.calls.map(([text]) => text)).toEqual([
-      expect.stringContaining('STRICT_POINTS=-unknown-channel'),
+      expect.stringContaining('STRICT_POINTS=-first-rule'),
     ]);
   });
 
   it('otherwise warns once for each point and resource, and counts', () => {
     const warn = vi.fn();
     const strict = new StrictMode(false, { warn });
-    for (const resource of ['a', 'a', 'b'])
-      strict.hit(POINTS['unknown-channel'], resource, `No ${resource}.`);
+    for (const resource of ['a', 'a', 'b']) strict.hit(POINTS['first-rule'], resource, `No ${resource}.`);
     expect(warn).toHaveBeenCalledTimes(2);
     expect(strict.hits).toMatchObject([
       { resource: 'a', count: 2 },
@@ -63,12 +62,11 @@ describe('strict mode', () => {
 
   it('bounds what it remembers of one point, and still notes the others', () => {
     const strict = new StrictMode(false, { warn: vi.fn() });
-    for (let i = 0; i < STRICT_LIMITS.resourcesMax + 5; i++)
-      strict.hit(POINTS['unknown-channel'], `q${i}`, 'No.');
-    strict.hit(POINTS['inapplicable-fault'], 'q', 'Never.');
+    for (let i = 0; i < STRICT_LIMITS.resourcesMax + 5; i++) strict.hit(POINTS['first-rule'], `q${i}`, 'No.');
+    strict.hit(POINTS['second-rule'], 'q', 'Never.');
     expect(strict.hits.slice(STRICT_LIMITS.resourcesMax)).toMatchObject([
       { resource: '(other resources)', count: 5 },
-      { point: 'inapplicable-fault', resource: 'q' },
+      { point: 'second-rule', resource: 'q' },
     ]);
   });
 });

@@ -16,7 +16,7 @@ export const testApiSettings = v.object({
 
 export const strictSettings = v.object({
   enable: switchSetting(
-    'Strict mode: refuses requests that the real service refuses, and test checks that can never fail. Otherwise they get a warning. `--strict` is short for it.',
+    'Strict mode: refuses requests that the real service refuses. Otherwise they get a warning. `--strict` is short for it.',
   ),
   points: commaListSetting(
     v.string(),
@@ -25,11 +25,26 @@ export const strictSettings = v.object({
   ),
 });
 
+/** Former points, whose rules now always hold. A list that enforces one gets what it asks for, and none can be turned off. */
+const ALWAYS_ENFORCED: readonly string[] = [
+  'inapplicable-fault',
+  'ineffective-fault',
+  'mqtt-system-topic',
+  'servicebus-scheduled-duplicate',
+  'text-without-schema',
+  'unknown-channel',
+  'untraced-property',
+];
+
 /** One line for each entry of `STRICT_POINTS` that names no point. */
 export function strictPointProblems(points: string): readonly string[] {
   return splitPoints(points).flatMap((entry) => {
     const name = entry.replace(/^-/, '');
     if (entry === ALL_POINTS || STRICT_POINT_NAMES.includes(name)) return [];
+    if (ALWAYS_ENFORCED.includes(name))
+      return entry === name
+        ? []
+        : `STRICT_POINTS: the rule ${name} always holds, and cannot be turned off. Remove '${entry}'`;
     const closest = closestName(name, STRICT_POINT_NAMES);
     const advice =
       closest === undefined

@@ -48,15 +48,14 @@ export class FaultApi {
   }
 
   /** Like `add`, and also resolves and checks the channel. */
-  async addChecked(given: unknown): Promise<Fault & { readonly warnings?: readonly string[] }> {
+  async addChecked(given: unknown): Promise<Fault> {
     const input = readFault(given);
     const pattern = await this.#waits.resolve(input.channel);
     const { address, matches } = pattern;
     const resolved = address.part === undefined ? { channel: address.channel, matches } : undefined;
     this.#faults.requirePossible(input, resolved);
-    const warnings = await this.#waits.checkFault(input, pattern);
-    const fault = await this.#faults.announce(this.#faults.add(input, resolved));
-    return warnings.length === 0 ? fault : { ...fault, warnings };
+    await this.#waits.checkFault(input, pattern);
+    return this.#faults.announce(this.#faults.add(input, resolved));
   }
 
   async startOutage(given: unknown): Promise<void> {

@@ -1,56 +1,46 @@
-// The checks and faults whose channel leaves them without effect. Each function returns its warnings, or throws in strict mode.
+// Refuses the checks and faults whose channel leaves them without effect.
+import { BrokerError } from '../../core/errors.js';
 import type { FaultInput } from '../../core/ports/faults.js';
-import type { StrictMode } from '../../core/strict/strict-mode.js';
 import { ARRIVAL_EVENTS } from '../trace/arrivals.js';
 import type { TracedEvent, TraceStore } from '../trace/store.js';
 import type { ChannelMap } from './channel-map.js';
 import type { ChannelPattern } from './channel-pattern.js';
-import { FAULT_TARGETS, isOnlyIneffective, targetsNeededBy } from './possible-faults.js';
-import { TEST_KIT_POINTS } from './strict-points.js';
+import { FAULT_TARGETS, targetsNeededBy } from './possible-faults.js';
 
-/** Channels that a warning lists. */
+/** Channels that an error lists. */
 const LISTED_MAX = 5;
 
 export interface NameParts {
-  readonly strict: StrictMode;
   readonly channels: ChannelMap;
   readonly store: TraceStore;
 }
 
 /** `needsReceiver`: a topic that nobody has to create counts only if something subscribes to it. */
-export function checkKnown(
+export function requireKnown(
   pattern: ChannelPattern,
-  { strict, channels, store }: NameParts,
+  { channels, store }: NameParts,
   needsReceiver = false,
-): readonly string[] {
+): void {
   const { text, matches } = pattern;
   const implicit = channels.implicitTopicOf(pattern);
-  if (implicit === undefined ? channels.has(pattern) : !needsReceiver || implicit.hasSubscribers) return [];
+  if (implicit === undefined ? channels.has(pattern) : !needsReceiver || implicit.hasSubscribers) return;
   const showsUse = ({ event, resource, source = resource }: TracedEvent): boolean =>
     implicit === undefined
       ? event !== 'refused' && matches(resource)
       : event === 'enqueued' && matches(source);
   const hasHadMessages =
     store.forgottenIndex.includes(matches, ARRIVAL_EVENTS) || store.select(showsUse, 1).length > 0;
-  if (hasHadMessages) return [];
+  if (hasHadMessages) return;
   const problem =
     implicit === undefined
       ? unknown(pattern, channels, 'this check finds nothing')
       : `Nothing subscribes to ${text}, so no message can arrive there. To check that none is sent, give the event published.`;
-  return [strict.hit(TEST_KIT_POINTS['unknown-channel'], text, problem)];
+  throw new BrokerError('invalid-argument', problem);
 }
 
-export function checkApplicable(
-  fault: FaultInput,
-  pattern: ChannelPattern,
-  { strict, channels }: NameParts,
-): readonly string[] {
+export function requireApplicable(fault: FaultInput, pattern: ChannelPattern, channels: ChannelMap): void {
   const problem = whyInapplicable(fault, pattern, channels);
-  if (problem === undefined) return [];
-  const possible =
-    pattern.address.part === undefined && channels.has(pattern) && channels.faultTargetsOf(pattern);
-  const point = possible && isOnlyIneffective(fault, possible) ? 'ineffective-fault' : 'inapplicable-fault';
-  return [strict.hit(TEST_KIT_POINTS[point], pattern.text, problem)];
+  if (problem !== undefined) throw new BrokerError('invalid-argument', problem);
 }
 
 function whyInapplicable(

@@ -36,14 +36,6 @@ export function targetsNeededBy({ kind, operation }: FaultInput): readonly (read
   });
 }
 
-/** Whether the channel has the kind of call or message that a fault needs, but in a form on which it cannot act. */
-export function isOnlyIneffective(fault: FaultInput, possible: ReadonlySet<FaultTarget>): boolean {
-  return (
-    possible.has('only the broker') ||
-    targetsNeededBy(fault).some(([basic]) => basic !== undefined && possible.has(basic))
-  );
-}
-
 export function faultTargetsAt(
   { role, usesLog, channel }: Resource,
   { endpoints = [] }: ResourceRouting,

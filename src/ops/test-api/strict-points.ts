@@ -1,32 +1,6 @@
 import { strictPoints } from '../../core/strict/points.js';
 
 export const TEST_KIT_POINTS = strictPoints('Test kit', {
-  'unknown-channel': {
-    rule: '`expectNoMessage`, `waitUntilIdle` and `trace` must name a channel that exists, or has had a message since the last reset.',
-    otherwise: 'The check passes, and the trace is empty.',
-    source: '[Channel names](reference/test-reference.md#channel-names)',
-  },
-  'untraced-property': {
-    rule: '`expectNoMessage` must not depend on a property that the trace lacks, such as `deliveryCount`.',
-    otherwise: 'The property matches no value, so the check passes.',
-    source: '[Properties](reference/test-reference.md#properties)',
-  },
-  'text-without-schema': {
-    rule: "`expectNoMessage` must not compare `text` or a `key` with a record whose schema is not in the broker's registry.",
-    otherwise: 'Only the raw bytes are searched. They hold strings, but no numbers or enum symbols.',
-    source: '[Waits](schema-decoding.md#wait-for-a-record)',
-  },
-  'inapplicable-fault': {
-    rule: 'A fault must name a channel that exists, and a kind and an operation that the channel has.',
-    otherwise: 'The fault is added, and applies only if such a channel is created.',
-    source: '[Faults](reference/faults.md#fields)',
-  },
-  'ineffective-fault': {
-    level: 'optional',
-    rule: 'A fault must be able to take effect on its channel, which `slow` on pushed messages, for example, cannot.',
-    otherwise: 'The fault is added, and never applies.',
-    source: '[Faults](reference/faults.md#what-each-resource-supports)',
-  },
   'idle-with-unread-log': {
     level: 'optional',
     rule: '`waitUntilIdle` with a `channel` waits until every record of its topics, streams and Events Store channels has been read.',

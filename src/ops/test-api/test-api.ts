@@ -145,7 +145,8 @@ export class TestApi {
   }
 
   async expectNoMessage(input: unknown, signal?: AbortSignal): Promise<Passed> {
-    return this.#passed(await this.#waits.forNoMessage(readQuery(noMessageRequest, input), signal));
+    await this.#waits.forNoMessage(readQuery(noMessageRequest, input), signal);
+    return this.#passed([]);
   }
 
   async waitUntilIdle(input: unknown, signal?: AbortSignal): Promise<Passed> {
@@ -157,8 +158,8 @@ export class TestApi {
     return waits.whileRunning(signal, (ended) => waitForConsumer(input, { ...this.#parts, waits }, ended));
   }
 
-  /** For the channel of a search of the trace that has found nothing. Resolves with the warnings. */
-  checkTraced(channel: string): Promise<readonly string[]> {
+  /** For the channel of a search of the trace that has found nothing. Rejects if nothing has that name. */
+  checkTraced(channel: string): Promise<void> {
     return this.#waits.checkTraced(channel);
   }
 

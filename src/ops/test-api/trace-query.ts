@@ -28,7 +28,7 @@ export async function traceOf(
   query: unknown,
   client: Client,
   parts: TraceParts & {
-    readonly checkChannel: (channel: string) => Promise<readonly string[]>;
+    readonly checkChannel: (channel: string) => Promise<void>;
   },
 ): Promise<Json<'TestTrace'>> {
   if (query === '' || (typeof query !== 'string' && (typeof query !== 'object' || query === null)))
@@ -56,10 +56,10 @@ export async function traceOf(
   };
   const found = await searchJson(wanted, client, parts);
   if (found.messages?.length !== 0) return resultOf(found);
-  const unknown = channel === undefined ? [] : await parts.checkChannel(channel);
+  if (channel !== undefined) await parts.checkChannel(channel);
   return resultOf({
     ...found,
-    warnings: [...new Set([...unknown, ...(found.warnings ?? []), ...(journey?.warnings ?? [])])],
+    warnings: [...new Set([...(found.warnings ?? []), ...(journey?.warnings ?? [])])],
   });
 }
 

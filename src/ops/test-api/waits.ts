@@ -21,7 +21,7 @@ import { nearestTo, nearLines, refusalLines, type NearMessage } from './nearest.
 import { IDLE_TIMEOUT_MS, TEST_API_LIMITS, type IdleQuery, type MessageQuery } from './requests.js';
 import type { RouteHost } from '../routes/host.js';
 import { blockedRoutes, withRoutes } from './busy-routes.js';
-import { checkApplicable, checkKnown, type NameParts } from './name-checks.js';
+import { requireApplicable, requireKnown, type NameParts } from './name-checks.js';
 import { resolveAddress } from '../resources/resolve-address.js';
 import type { StrictMode } from '../../core/strict/strict-mode.js';
 import type { Faults } from '../../core/faults/faults.js';
@@ -128,8 +128,8 @@ export class Waits {
     return waitingOf(inQueues, new OpenGate(broker).clientOf('', NO_HOST));
   }
 
-  /** Resolves with its warnings, as the other checks do. */
-  async forNoMessage(query: MessageQuery, signal?: AbortSignal): Promise<readonly string[]> {
+  /** Rejects if a message matches, and also if none could have been found. */
+  async forNoMessage(query: MessageQuery, signal?: AbortSignal): Promise<void> {
     const search = await this.#search(query, signal);
     const { found } = search;
     if (found !== undefined) {
@@ -155,16 +155,15 @@ export class Waits {
     } = search;
     if (missingSchema !== undefined) {
       const problem = `Cannot know whether a message matched ${describe(query)}: only its raw bytes were searched. ${missingSchema}`;
-      return [this.#parts.strict.hit(TEST_KIT_POINTS['text-without-schema'], pattern.text, problem)];
+      throw new BrokerError('invalid-argument', problem);
     }
     if (untracedProperty !== undefined) {
       const problem = `Cannot know whether a message matched ${describe(query)}: the trace does not have the property ${untracedProperty}.`;
-      return [this.#parts.strict.hit(TEST_KIT_POINTS['untraced-property'], pattern.text, problem)];
+      throw new BrokerError('invalid-argument', problem);
     }
     // A send can be refused at a name that does not exist.
-    return query.event === 'refused'
-      ? []
-      : checkKnown(pattern, this.#nameParts(channels), query.event === undefined);
+    if (query.event !== 'refused')
+      requireKnown(pattern, this.#nameParts(channels), query.event === undefined);
   }
 
   /** Resolves when no message is in flight or ready, no running reader of a log lags, and no event has happened for a moment. Dead letters and what a sender has delayed do not count. */
@@ -187,8 +186,8 @@ export class Waits {
     throw new ExpectationFailed('timeout', lines.join('\n'), { busy });
   }
 
-  /** Rejects if a fault's channel is a message group, or another spelling of a channel that exists. */
-  async checkFault(fault: FaultInput, pattern: ChannelPattern): Promise<readonly string[]> {
+  /** Rejects if a fault would never apply, as on a message group or on another spelling of a channel that exists. */
+  async checkFault(fault: FaultInput, pattern: ChannelPattern): Promise<void> {
     const { text, isGroup } = pattern;
     const channels = await this.channels();
     requireOwnSpelling(
@@ -196,15 +195,12 @@ export class Waits {
       channels,
       'this fault would never apply',
     );
-    return checkApplicable(fault, pattern, this.#nameParts(channels));
+    requireApplicable(fault, pattern, channels);
   }
 
-  async checkTraced(channel: string): Promise<readonly string[]> {
+  async checkTraced(channel: string): Promise<void> {
     const address = resolveAddress(channel, this.#parts.broker, await this.#manager());
-    return checkKnown(
-      new ChannelPattern(channel, this.#naming, address),
-      this.#nameParts(await this.channels()),
-    );
+    requireKnown(new ChannelPattern(channel, this.#naming, address), this.#nameParts(await this.channels()));
   }
 
   /** Forgets what has happened. Call it when the broker has been emptied, with the queues and logs that it had before. */
@@ -314,14 +310,11 @@ export class Waits {
       // A slow machine may reach the timeout before it has polled often enough.
       const isIdle = quietPolls * IDLE_POLL_MS >= QUIET_MS || (isLate && quietPolls > 0);
       if (isIdle) {
-        if (channels !== undefined) requireOwnSpelling(pattern, channels);
-        const unknown = channels === undefined ? [] : checkKnown(pattern, this.#nameParts(channels));
-        return {
-          isIdle,
-          busy,
-          warnings: [...unknown, ...this.#warnOfUncounted(unread, isChannel)],
-          timeoutMs,
-        };
+        if (channels !== undefined) {
+          requireOwnSpelling(pattern, channels);
+          requireKnown(pattern, this.#nameParts(channels));
+        }
+        return { isIdle, busy, warnings: this.#warnOfUncounted(unread, isChannel), timeoutMs };
       }
       if (isLate) return { isIdle, busy, warnings: [], timeoutMs };
     }
@@ -402,7 +395,7 @@ export class Waits {
   }
 
   #nameParts(channels: ChannelMap): NameParts {
-    return { channels, strict: this.#parts.strict, store: this.#parts.tracer.store };
+    return { channels, store: this.#parts.tracer.store };
   }
 
   #manager(): Promise<ResourceManager> {

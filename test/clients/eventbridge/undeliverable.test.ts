@@ -65,7 +65,12 @@ describe('by default, a target that would get no messages', () => {
       await expect(scheduler.createSchedule(schedule(arn))).rejects.toThrow(`${arn} ${REFUSAL}`);
       for (const [kind, definition] of Object.entries({
         'scheduler-schedule': { name: 's', expression: 'rate(1 day)', target: { arn } },
-        'eventbridge-rule': { name: 'other', pattern: JSON.stringify(SHOP), targets: [{ arn }] },
+        'eventbridge-rule': {
+          bus: 'default',
+          name: 'other',
+          pattern: JSON.stringify(SHOP),
+          targets: [{ arn }],
+        },
       }))
         await expect(api.call('POST', `resources/${kind}`, definition)).rejects.toThrow(REFUSAL);
     }

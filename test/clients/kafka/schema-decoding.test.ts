@@ -189,7 +189,7 @@ describe('waits and traces', () => {
       await expect(mq.expectNoMessage({ ...NOW, attributes })).rejects.toThrow(/Cannot know.*schema 77/);
   });
 
-  it('search the raw bytes for a text outside strict mode, and take a key of eight bytes for a long', async () => {
+  it('cannot rule out a text in a record without its schema, and take a key of eight bytes for a long', async () => {
     const mq = await startKafkaKit();
     const send = await mq.producer();
     await send(
@@ -197,7 +197,7 @@ describe('waits and traces', () => {
       { key: Buffer.from('0000018bcfe56800', 'hex'), value: '' },
     );
     await mq.waitForMessage({ channel: ORDERS, count: 2, ...PATIENT });
-    await mq.expectNoMessage({ ...NOW, text: 'A-102' });
+    await expect(mq.expectNoMessage({ ...NOW, text: 'A-102' })).rejects.toThrow('only its raw bytes');
     await mq.expectNoMessage({ ...NOW, attributes: { key: 42 } });
   });
 });

@@ -236,8 +236,8 @@ describe('a fault on a topic', () => {
     await expect((await startKafkaKit()).addFault(fault)).rejects.toThrow(reason);
   });
 
-  it('can be added before the topic exists and before any client has connected', async () => {
-    const mq = await startKafkaKit({ topics: [] });
+  it('can be added before any client has connected', async () => {
+    const mq = await startKafkaKit();
     for (const channel of [ORDERS, '*'])
       expect(await mq.addFault({ channel, kind: 'rebalance' })).toMatchObject({ applied: 0 });
   });

@@ -230,7 +230,9 @@ describe('a record that nobody has committed', () => {
     await expect(mq.waitUntilIdle({ timeoutMs: 1 })).rejects.toThrow(
       'kafka.orders: group billing has a lag of 3 in partition 0',
     );
-    await mq.waitUntilIdle({ channel: 'kafka.other', ...PATIENT });
+    await expect(mq.waitUntilIdle({ channel: 'kafka.other', ...PATIENT })).rejects.toThrow(
+      'Nothing is named',
+    );
 
     await consumer.disconnect();
     expect(await mq.reasons('orders-0@3')).toEqual(['no-consumer: group billing has no members']);

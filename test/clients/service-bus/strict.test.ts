@@ -228,19 +228,19 @@ describe.each([true, false])('with strict mode %s', (isStrict) => {
   });
 
   it.each(['queues', 'topics'])(
-    'decides whether a scheduled duplicate cancels its original in %s',
+    'never lets a scheduled duplicate cancel its original in %s',
     async (kind) => {
-      const { client, expectHit } = await start({
+      const { client } = await start({
         [kind]: [{ name: 'e', requiresDuplicateDetection: true }],
       });
       const sender = client.createSender('e');
       const schedule = () =>
         sender.scheduleMessages({ messageId: '1', body: 1 }, new Date(Date.now() + 3_600_000));
       const original = await schedule();
-      await expectHit('servicebus-scheduled-duplicate', sender.cancelScheduledMessages(await schedule()), {
+      await expect(sender.cancelScheduledMessages(await schedule())).rejects.toMatchObject({
         code: 'MessageNotFound',
       });
-      if (isStrict) await sender.cancelScheduledMessages(original);
+      await sender.cancelScheduledMessages(original);
     },
   );
 

@@ -229,5 +229,16 @@ describe('waitForConsumer', () => {
 it('enforces the chosen strict points', async () => {
   const { methods } = await startHostedBroker({ strictPoints: ['all'] });
   onTestFinished(() => methods.stop());
-  await expect(methods.expectNoMessage({ channel: 'sqs.none', ...NOW })).rejects.toThrow('unknown-channel');
+  const before = methods.now();
+  await methods.advance({ advanceMs: 86_400_000 });
+  await methods.reset({});
+  expect(methods.now() - before).toBeLessThan(86_400_000);
+});
+
+it('takes the name of a rule that always holds, but does not turn it off', async () => {
+  const { methods } = await startHostedBroker({ strictPoints: ['unknown-channel'] });
+  await methods.stop();
+  await expect(startHostedBroker({ strictPoints: ['-unknown-channel'] })).rejects.toThrow(
+    'cannot be turned off',
+  );
 });

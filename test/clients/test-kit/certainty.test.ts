@@ -228,7 +228,7 @@ describe('expectNoMessage says that it cannot know', () => {
     expect((await mq.post('expect-no-message', `{"channel":"${Q}","timeoutMs":0}`)).status).toBe(412);
     expect((await mq.trace('same')).warnings).toEqual([expect.stringContaining('forgotten')]);
     await mq.expectNoMessage({ channel: Q, event: 'acked', ...NOW });
-    await mq.reset();
+    await mq.reset({ keepResources: true });
     await mq.expectNoMessage({ channel: Q, ...NOW });
   });
 
@@ -259,7 +259,7 @@ describe('expectNoMessage says that it cannot know', () => {
   });
 
   it('when the channel is not traced in full', async () => {
-    const some = await startKit({ trace: { channels: 'sqs.*' } });
+    const some = await startKit({ ...aws({ queues: ['a'] }), trace: { channels: 'sqs.*' } });
     await some.expectNoMessage({ channel: 'sqs.a*', ...NOW });
     for (const query of [{}, { channel: Q }, { channel: 'sqs.a', event: 'dead-lettered' }])
       await expect(some.expectNoMessage({ ...query, ...NOW })).rejects.toThrow(/Cannot know.*TRACE_CHANNELS/);
@@ -342,9 +342,9 @@ describe('a condition that could only pass is refused', () => {
     expect((await mq.post('wait?channel=sqs.orders', '{}')).status).toBe(400);
   });
 
-  it('but not a channel that is created later', async () => {
+  it('but a wait may name a channel that is created later', async () => {
     const mq = await startKit(aws({ queues: ['orders'] }));
-    await mq.expectNoMessage({ channel: 'sqs.later', ...NOW });
+    await expect(mq.expectNoMessage({ channel: 'sqs.later', ...NOW })).rejects.toThrow('Nothing is named');
     const waiting = mq.waitForMessage({ channel: 'orders', ...PATIENT });
     await mq.post('../queues/orders/messages', '{"messages":[{"body":"x"}]}');
     expect((await waiting).channel).toBe('orders');

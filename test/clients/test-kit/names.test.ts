@@ -83,8 +83,10 @@ describe('another spelling of a channel', () => {
     const mq = await startKit({ connectors });
     const add = (channel: string) => mq.addFault({ channel, kind: 'error' });
     await expect(add('sqs.line.fifo.g.a')).rejects.toThrow('Did you mean sqs.line.fifo?');
-    for (const channel of ['amqp.default.a:b', 'amqp.default.a%3Ab', 'sqs.later', 'amqp.other.jobs'])
+    for (const channel of ['amqp.default.a:b', 'amqp.default.a%3Ab'])
       expect(await add(channel)).toMatchObject({ channel });
+    for (const channel of ['sqs.later', 'amqp.other.jobs'])
+      await expect(add(channel)).rejects.toThrow('Nothing is named');
   });
 });
 

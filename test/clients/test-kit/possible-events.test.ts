@@ -15,13 +15,13 @@ const connectors = {
   },
 };
 
-it('expectNoMessage accepts the events of a dead-letter topic, of a pattern, and any of a missing channel', async () => {
+it('expectNoMessage accepts the events of a dead-letter topic, of a pattern, and only a refusal at a missing channel', async () => {
   const mq = await startKit({ connectors });
   const expected = {
     'sns.*': 'published filtered dropped moved fault refused',
     'gcp.dead': 'published filtered dropped dead-lettered moved fault refused',
     'gcp.*': ALL,
-    later: ALL,
+    later: 'refused',
   };
   const accepted: Record<string, string> = {};
   for (const channel of Object.keys(expected)) {
@@ -29,7 +29,10 @@ it('expectNoMessage accepts the events of a dead-letter topic, of a pattern, and
     for (const event of MESSAGE_EVENT_KINDS)
       await mq.expectNoMessage({ channel, event, text: 'absent', ...NOW }).then(
         () => events.push(event),
-        (error: unknown) => expect((error as Error).message).toContain('could only pass'),
+        (error: unknown) =>
+          expect((error as Error).message).toContain(
+            channel === 'later' ? 'Nothing is named' : 'could only pass',
+          ),
       );
     accepted[channel] = events.join(' ');
   }

@@ -83,7 +83,9 @@ describe('a full reset beside a consumer', () => {
     channel.publish('amq.direct', 'job', Buffer.from('x'));
     await mq.waitForMessage({ channel: JOBS, event: 'delivered', ...PATIENT });
     await staying.publishAsync('heat', 'x', { qos: 1 });
-    await mq.expectNoMessage({ channel: 'mqtt.heat', timeoutMs: 0 });
+    await expect(mq.expectNoMessage({ channel: 'mqtt.heat', timeoutMs: 0 })).rejects.toThrow(
+      'Nothing subscribes',
+    );
   });
 
   it('keeps the subscription that feeds a polled SQS queue, and what later consumers of other protocols need', async () => {

@@ -207,7 +207,7 @@ describe('a check or fault without effect', () => {
     serviceBus: { topics: ['ev'], subscriptions: [{ topic: 'ev', name: 's' }] },
   };
 
-  it.each([true, false])('fails or warns (strict: %s)', async (enable) => {
+  it.each([true, false])('fails (strict: %s)', async (enable) => {
     const mq = await startKit({ connectors, strict: { enable } });
     await mq.send('orders', 'x');
     for (const [path, body, text] of [
@@ -222,12 +222,9 @@ describe('a check or fault without effect', () => {
       ['faults', { channel: '/topic/a', kind: 'error' }, 'routingKey'],
     ] as const) {
       const { status, json } = await mq.post(path, JSON.stringify(body));
-      expect([status === 400, enable ? json.message : json.warnings?.[0]]).toEqual([
-        enable,
-        expect.stringContaining(text),
-      ]);
+      expect([status, json.message]).toEqual([400, expect.stringContaining(text)]);
     }
-    expect(mq.listFaults()).toHaveLength(enable ? 0 : 5);
+    expect(mq.listFaults()).toEqual([]);
   });
 });
 

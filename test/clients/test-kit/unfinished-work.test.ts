@@ -10,14 +10,11 @@ const STREAM = {
   connectors: { amqp: { queues: [{ name: 'audit', arguments: { 'x-queue-type': 'stream' } }] } },
 };
 
-it('only warns by default about a fault that strict mode has accepted before, although it never applies', async () => {
+it('refuses a fault that would never apply, without strict mode', async () => {
   const fault = { channel: 'amqp.default.audit', kind: 'slow', operation: 'receive', delayMs: 1 };
-  const mq = await startKit(STREAM, { strict: true });
-  await mq.addFault(fault);
-  expect(mq.warnings).toEqual([expect.stringContaining('ineffective-fault')]);
-  await expect(mq.addFault({ ...fault, operation: 'ack' })).rejects.toThrow('inapplicable-fault');
-  const chosen = await startKit({ ...STREAM, strict: { points: ['ineffective-fault'] } });
-  await expect(chosen.addFault(fault)).rejects.toThrow('pushed to consumers');
+  const mq = await startKit(STREAM);
+  await expect(mq.addFault(fault)).rejects.toThrow('pushed to consumers');
+  await expect(mq.addFault({ ...fault, operation: 'ack' })).rejects.toThrow('never applies');
 });
 
 describe('waitUntilIdle', () => {

@@ -19,15 +19,13 @@ describe('polymq exec', () => {
         const sns = new SNS();
         const { TopicArn } = await sns.createTopic({ Name: 'orders' });
         await sns.publish({ TopicArn, Message: 'order 7' });
-        await fetch(process.env.POLYMQ_API + '/api/v1/test/idle', {
-          method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"channel":"sqs.misspelt"}',
-        });
+        await sns.subscribe({ TopicArn: TopicArn + '-misspelt', Protocol: 'sqs', Endpoint: TopicArn.replace('sns', 'sqs') }).catch(() => {});
         process.exit(7);`),
       { AWS_PROFILE: 'missing', AWS_ENDPOINT_URL_SNS: 'not a URL' },
     ).ended;
     expect({ ending, out }, error).toEqual({ ending: 7, out: '' });
     expect(error).toMatch(/had problems:\s+order 7\n.*sns\.orders/s);
-    expect(error).toMatch(/can enforce:\s+unknown-channel: .*must name a channel.*\n {2}sqs\.misspelt: /);
+    expect(error).toMatch(/can enforce:\s+sns-topic-missing: .*needs a topic.*\n {2}.*orders-misspelt: /);
   });
 
   it('counts the messages that were not consumed, if none had a problem', async () => {
@@ -54,7 +52,7 @@ describe('polymq exec', () => {
         for (let n = 0; n < 12; n++) {
           await aws('Action=CreateQueue&QueueName=q' + n + '&Attribute.1.Name=MessageRetentionPeriod&Attribute.1.Value=60');
           await fetch(process.env.AWS_ENDPOINT_URL + '/000000000000/q' + n + '?Action=SendMessage&MessageBody=old');
-          await test('idle', { channel: 'sqs.misspelt' + n });
+          await aws('Action=Subscribe&Protocol=sqs&Endpoint=arn:aws:sqs:us-east-1:000000000000:q0&TopicArn=arn:aws:sns:us-east-1:000000000000:misspelt' + n);
         }
         await test('clock', { advanceMs: 61_000 });
         process.exit(7);`),
@@ -63,8 +61,8 @@ describe('polymq exec', () => {
     expect(error).toMatch(
       /14 more had problems: 12 expired in sqs\.q\d+ and 11 other places, 2 \w+ in sns\.orders\./,
     );
-    expect(error.match(/strictPoint=unknown-channel/g)).toHaveLength(1);
-    expect(error.match(/^ {2}sqs\.misspelt/gm)).toHaveLength(1);
+    expect(error.match(/strictPoint=sns-topic-missing/g)).toHaveLength(1);
+    expect(error.match(/^ {2}.*misspelt/gm)).toHaveLength(1);
     expect(error).toContain('  and 11 more resources\n');
     expect(error).toContain('11 warnings like earlier ones were left out');
     expect(error.split('\n').length).toBeLessThan(20);

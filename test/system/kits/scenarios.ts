@@ -14,7 +14,9 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   sqs: { title: 'waits for an SQS message to be deleted, and until its queue is idle' },
   amqp: { title: 'finds an AMQP message by a header' },
   values: { title: 'keeps long integers, nulls and Unicode exact' },
-  clock: { title: 'ends a delay by moving the clock' },
+  clock: {
+    title: 'ends a delay by moving the clock, which a reset returns, because the kit is strict by default',
+  },
   faults: { title: 'adds, lists, removes and clears faults' },
   consumer: { title: 'waits for a consumer', failsWith: /within 50 ms.*in no group, not in billing/s },
   outage: { title: 'starts and ends an outage' },
@@ -23,7 +25,7 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   reset: { title: 'resets, with and without keeping resources' },
   trace: { title: 'traces by a word and by conditions' },
   options: { title: 'runs a second broker with its own settings, import, protocols, token and strictness' },
-  strict: { title: 'is strict by default', failsWith: /sqs\.ordres.*sqs\.orders/s },
+  strict: { title: 'fails a check on a misspelt channel', failsWith: /sqs\.ordres.*sqs\.orders/s },
   timeout: {
     title: 'explains a timeout, with the trace',
     failsWith: /within 50 ms.*Polymq's trace.*at sqs\.orders: other.*enqueued/s,

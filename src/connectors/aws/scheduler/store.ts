@@ -97,7 +97,6 @@ export function requireSchedule(call: Call): RegistryEntry<ScheduleRecord> {
 /** The settings of a request. */
 export function checkedSettings(call: Call, key: string): ScheduleSettings {
   const { input, services } = call;
-  const { config } = services;
   const settings = readSettings(input);
   checkScheduleStrictly(call, key, settings);
   // An update repeats the target, and it must be possible to disable a schedule whose target would now be refused.

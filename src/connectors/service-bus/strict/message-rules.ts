@@ -3,7 +3,7 @@ import type { StrictMode } from '../../../core/strict/strict-mode.js';
 import { encodeValue } from '../../../transport/amqp10/types/encoder.js';
 import type { Entity } from '../entities/entity.js';
 import type { ServiceBusMessage } from '../messages/message.js';
-import type { Prepared, Sent } from '../publishing/publisher.js';
+import type { Prepared } from '../publishing/publisher.js';
 import { refusal } from './refusal.js';
 import { SERVICE_BUS_POINTS as POINTS } from './strict-points.js';
 
@@ -96,16 +96,4 @@ export function checkTransactionStrictly(strict: StrictMode, sends: readonly Pre
       `The messages that a transaction sends to the partitioned entity '${entity.path}' must all have the same partition key or session id.`,
       NOT_ALLOWED,
     );
-}
-
-/** Whether the sequence number of a scheduled message is that of its original, and must not be shown. */
-export function hidesOriginal(strict: StrictMode, { path }: Entity, { duplicate }: Sent): boolean {
-  return (
-    duplicate === true &&
-    strict.applies(
-      POINTS['servicebus-scheduled-duplicate'],
-      path,
-      `A message that was scheduled in '${path}' is a duplicate. In Azure, its sequence number would not cancel the original.`,
-    )
-  );
 }

@@ -86,12 +86,6 @@ export const SERVICE_BUS_POINTS = strictPoints('Service Bus', {
     otherwise: 'The link, the send or the commit is refused.',
     source: `[Dead-letter queues](${DOCS}/service-bus-dead-letter-queues)`,
   },
-  'servicebus-scheduled-duplicate': {
-    level: 'optional',
-    rule: 'Scheduling a duplicate returns a sequence number that cancels nothing.',
-    otherwise: "It can return the original's number, which cancels the original.",
-    source: "[Azure's answers](https://github.com/Azure/azure-service-bus/issues/265)",
-  },
   'servicebus-session-expiry': {
     rule: 'When a message of a session expires, the other active messages of that session expire with it.',
     otherwise: 'They are delivered.',

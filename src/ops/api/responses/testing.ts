@@ -116,7 +116,6 @@ export const Fault = object({
   error: v.optional(text()),
   partial: v.optional(v.boolean()),
   applied: integer('How many times it has applied.'),
-  warnings,
 });
 
 export const FaultList = object({ faults: list(Fault) });

@@ -15,9 +15,10 @@ const WARNINGS = [
 ];
 const TURNED_OFF = ['sns-topic-missing', 'sqs-purged-recently', 'events-reserved-tag'];
 
-const [strict, chosen, lenient, overridden] = [
+const [strict, chosen, lenient, unused, overridden] = [
   await useBroker(true, {}, WARNINGS),
   await useBroker(true, {}, ['all', ...TURNED_OFF.map((point) => `-${point}`)]),
+  await useBroker(false),
   await useBroker(false),
   await useBroker(true, { lenient: true, purgeWaitSeconds: 0, recreateWaitSeconds: 0 }),
 ];
@@ -282,7 +283,9 @@ describe('what AWS refuses', () => {
         message: expect.stringContaining(`(strict point ${point})`),
       });
       await request(lenient);
-      expect(lenient.warnings).toEqual([expect.stringContaining(`(${point})`)]);
+      // A target that `serve` refuses has its own warning.
+      const warnings = lenient.warnings.filter((text) => !text.includes('would get no messages'));
+      expect(warnings).toEqual([expect.stringContaining(`(${point})`)]);
     },
   );
 
@@ -330,10 +333,10 @@ it.for(ACCEPTED.map((request) => [request] as const))(
 
 it('warns once about a request that only `dev` accepts, and names the setting', async () => {
   for (let i = 0; i < 2; i++) {
-    await lenient.sns.publish({ PhoneNumber: '+15555550100', Message: 'x' });
-    await (await fetch(`${lenient.endpoint}/_aws/sns/sms-messages`)).text();
+    await unused.sns.publish({ PhoneNumber: '+15555550100', Message: 'x' });
+    await (await fetch(`${unused.endpoint}/_aws/sns/sms-messages`)).text();
   }
-  expect(lenient.warnings).toEqual([
+  expect(unused.warnings).toEqual([
     expect.stringContaining('CONNECTORS_AWS_CAPTURE_DELIVERIES=true'),
     expect.stringContaining('CONNECTORS_AWS_DEVELOPER_ENDPOINTS=true'),
   ]);

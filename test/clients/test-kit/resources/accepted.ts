@@ -44,7 +44,6 @@ export async function acceptedEvents(
   return (await Promise.all(answers)).flat();
 }
 
-/** The broker is not strict, so that the test can also add the faults that strict mode would refuse. */
 export async function acceptedChecks(broker: HostedBroker): Promise<ReadonlyMap<Sample, Accepted>> {
   const { methods: mq } = broker;
   const all = new Map<Sample, Accepted>();
@@ -53,9 +52,9 @@ export async function acceptedChecks(broker: HostedBroker): Promise<ReadonlyMap<
     const events = await acceptedEvents(broker, channel);
     const answers = FAULT_CASES.map((fault) =>
       mq.addFault({ ...fault, channel }).then(
-        ({ warnings }) => (warnings === undefined ? [fault] : []),
+        () => [fault],
         (error: unknown) => {
-          if (!String(error).includes('Cannot add a')) throw error;
+          if (!/Cannot add a|never applies/.test(String(error))) throw error;
           return [];
         },
       ),

@@ -60,6 +60,8 @@ class Scenarios(TestBroker mq)
         await mq.AdvanceAsync(TimeSpan.FromMinutes(15));
         Equal(1, (await Receive()).Count);
         Equal(true, await mq.NowAsync() >= before.AddMinutes(15));
+        await mq.ResetAsync();
+        Equal(false, await StaysAheadAfterReset(mq));
     }
 
     public async Task Faults()
@@ -100,8 +102,16 @@ class Scenarios(TestBroker mq)
 
     public async Task Points()
     {
-        await using var own = await TestBroker.StartAsync(new() { StrictPoints = ["all", "-unknown-channel"] });
-        await own.ExpectNoMessageAsync(new("sqs.ordres"));
+        await using var own = await TestBroker.StartAsync(new() { StrictPoints = ["all", "-clock-after-reset"] });
+        Equal(true, await StaysAheadAfterReset(own));
+    }
+
+    static async Task<bool> StaysAheadAfterReset(TestBroker broker)
+    {
+        var before = await broker.NowAsync();
+        await broker.AdvanceAsync(TimeSpan.FromDays(1));
+        await broker.ResetAsync();
+        return await broker.NowAsync() >= before.AddDays(1);
     }
 
     public async Task Reset()
@@ -125,7 +135,6 @@ class Scenarios(TestBroker mq)
     public async Task Options()
     {
         await Send("elsewhere");
-        var output = new List<string>();
         await using var own = await TestBroker.StartAsync(new()
         {
             Config = File.ReadAllText("guarded.json"),
@@ -133,12 +142,11 @@ class Scenarios(TestBroker mq)
             Protocols = ["sqs"],
             Strict = false,
             Token = "admin~only-for-this-test",
-            Output = output.Add,
         });
         Equal(false, own.Ports.ContainsKey("kafka"));
         await own.ExpectNoMessageAsync(new());
-        await own.ExpectNoMessageAsync(new("sqs.importde"));
-        Equal(true, output.Single().Contains("sqs.imported"));
+        await own.ExpectNoMessageAsync(new("sqs.imported"));
+        Equal(true, await StaysAheadAfterReset(own));
         await own.DisposeAsync();
         Equal("The test broker has been stopped.", await own.ReportAsync());
     }

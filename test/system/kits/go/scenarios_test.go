@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -99,6 +98,8 @@ func TestClock(t *testing.T) {
 	mq.Advance(t, 15*time.Minute)
 	equal(t, len(receive(t, mq)), 1)
 	equal(t, mq.Now(t).Sub(before) >= 15*time.Minute, true)
+	mq.Reset(t)
+	equal(t, staysAheadAfterReset(t, mq), false)
 }
 
 func TestFaults(t *testing.T) {
@@ -140,8 +141,15 @@ func TestErrors(t *testing.T) {
 }
 
 func TestPoints(t *testing.T) {
-	mq := polymq.Start(t, polymq.StrictPoints("all", "-unknown-channel"))
-	mq.ExpectNoMessage(t, polymq.Query{Channel: "sqs.ordres"})
+	mq := polymq.Start(t, polymq.StrictPoints("all", "-clock-after-reset"))
+	equal(t, staysAheadAfterReset(t, mq), true)
+}
+
+func staysAheadAfterReset(t *testing.T, mq *polymq.Broker) bool {
+	before := mq.Now(t)
+	mq.Advance(t, 24*time.Hour)
+	mq.Reset(t)
+	return mq.Now(t).Sub(before) >= 24*time.Hour
 }
 
 func TestReset(t *testing.T) {
@@ -171,8 +179,8 @@ func TestOptions(t *testing.T) {
 		polymq.Protocols("sqs"), polymq.Strict(false), polymq.Token("admin~only-for-this-test"))
 	equal(t, own.Ports["kafka"], 0)
 	own.ExpectNoMessage(t, polymq.Query{})
-	warnings := own.SearchTrace(t, polymq.Search{Channel: "sqs.importde", Problems: true}).Warnings
-	equal(t, strings.Contains(warnings[0], "sqs.imported"), true)
+	equal(t, len(own.SearchTrace(t, polymq.Search{Channel: "sqs.imported", Problems: true}).Messages), 0)
+	equal(t, staysAheadAfterReset(t, own), true)
 	own.Stop()
 	equal(t, own.Report(), "the test broker has been stopped")
 }

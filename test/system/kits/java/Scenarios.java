@@ -100,6 +100,8 @@ class Scenarios {
     mq.advance(Duration.ofMinutes(15));
     assertEquals(1, receive().size());
     assertTrue(Duration.between(before, mq.now()).toMinutes() >= 15);
+    mq.reset();
+    assertEquals(false, staysAheadAfterReset(mq));
   }
 
   @Test
@@ -143,12 +145,19 @@ class Scenarios {
   }
 
   @Nested
-  @PolymqTest(strictPoints = {"all", "-unknown-channel"})
+  @PolymqTest(strictPoints = {"all", "-clock-after-reset"})
   class ChosenPoints {
     @Test
     void points(TestBroker mq) {
-      mq.expectNoMessage(channel("sqs.ordres").timeout(ZERO));
+      assertTrue(staysAheadAfterReset(mq));
     }
+  }
+
+  static boolean staysAheadAfterReset(TestBroker mq) {
+    var before = mq.now();
+    mq.advance(Duration.ofDays(1));
+    mq.reset();
+    return Duration.between(before, mq.now()).toDays() >= 1;
   }
 
   @Test
@@ -182,7 +191,9 @@ class Scenarios {
     try (own) {
       assertThrows(IllegalArgumentException.class, () -> own.env("KAFKA_BROKERS"));
       own.expectNoMessage(anyChannel().timeout(ZERO));
-      assertTrue(own.trace(Search.channel("sqs.importde").problems()).warnings().get(0).contains("sqs.imported"));
+      var misspelt = Search.channel("sqs.importde").problems();
+      assertTrue(assertThrows(PolymqException.class, () -> own.trace(misspelt)).getMessage().contains("sqs.imported"));
+      assertTrue(staysAheadAfterReset(own));
     }
     assertTrue(assertThrows(PolymqException.class, own::reset).getMessage().contains("stopped"));
   }

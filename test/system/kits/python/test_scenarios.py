@@ -71,6 +71,8 @@ def test_clock(polymq, orders):
     polymq.clock.advance(timedelta(minutes=15))
     assert len(orders.receive_messages()) == 1
     assert polymq.clock.now() - before >= timedelta(minutes=15)
+    polymq.reset()
+    assert polymq.clock.now() - before < timedelta(minutes=15)
 
 
 def test_faults(polymq, orders):
@@ -79,6 +81,8 @@ def test_faults(polymq, orders):
     orders.send_message(MessageBody="held")
     assert orders.receive_messages() == []
     assert polymq.faults.list()[0].applied == 1
+    with pytest.warns(PolymqWarning, match="delay fault"):
+        polymq.wait_until_idle("sqs.orders")
     polymq.faults.remove(fault.id)
     assert [one.seed for one in polymq.faults.list()] == [7]
     polymq.faults.clear()
@@ -107,9 +111,12 @@ def test_errors(polymq, orders):
     assert [entry["Code"] for entry in sent["Failed"]] == ["RequestThrottled"]
 
 
-@pytest.mark.polymq(strict_points=["all", "-unknown-channel"])
+@pytest.mark.polymq(strict_points=["all", "-clock-after-reset"])
 def test_points(polymq):
-    polymq.expect_no_message("sqs.ordres", timeout=0)
+    before = polymq.clock.now()
+    polymq.clock.advance(timedelta(days=1))
+    polymq.reset()
+    assert polymq.clock.now() - before >= timedelta(days=1)
 
 
 def test_reset(polymq, sqs, extra):
@@ -133,8 +140,12 @@ def test_options(polymq, orders):
     with Broker(config, imports=["template.yaml"], protocols=["sqs"], strict=False, token=token) as own:
         assert "kafka" not in own.ports
         own.expect_no_message(timeout=0)
-        with pytest.warns(PolymqWarning, match=r"sqs\.imported"):
+        with pytest.raises(PolymqError, match=r"sqs\.imported"):
             own.expect_no_message("sqs.importde", timeout=0)
+        before = own.clock.now()
+        own.clock.advance(timedelta(days=1))
+        own.reset()
+        assert own.clock.now() - before >= timedelta(days=1)
     with pytest.raises(PolymqError, match="stopped"):
         own.reset()
 

@@ -254,7 +254,6 @@ export type Fault = {
   readonly error?: string;
   readonly partial?: boolean;
   /** How many times it has applied. */ readonly applied: number;
-  /** What strict mode would have refused. */ readonly warnings?: ReadonlyArray<string>;
 };
 export type FaultList = {
   readonly faults: ReadonlyArray<Fault>;

@@ -1,7 +1,7 @@
 import { as, of } from '../../../../transport/amqp10/types/value.js';
 import { reportRefused } from '../../links/sender.js';
 import { ServiceBusMessage } from '../../messages/message.js';
-import { checkMessageStrictly, hidesOriginal } from '../../strict/message-rules.js';
+import { checkMessageStrictly } from '../../strict/message-rules.js';
 import type { Sent } from '../../publishing/publisher.js';
 import { Arguments, type ManagementContext, type ManagementOperation } from '../request.js';
 import { sentOf, type Pause } from '../../../kit/quotas/quota.js';
@@ -30,14 +30,15 @@ export const scheduleMessage: ManagementOperation = {
   async run(context, request) {
     const { peer, endpoint, transaction } = context;
     const { client, entity } = endpoint;
-    const { publisher, promisedSequences, strict } = peer.shared;
+    const { publisher, promisedSequences } = peer.shared;
     const { messages, pause } = messagesIn(context, request);
     const reply = async (sequences: readonly number[]) => {
       await pause;
       return { 'sequence-numbers': of.array('long', sequences.map(of.long)) };
     };
+    // A duplicate's sequence is its original's. As in Azure, the client gets a number that cancels nothing instead.
     const numberOf = (sent: Sent): number =>
-      hidesOriginal(strict, entity, sent) ? promisedSequences.promise(peer.context.ids) : sent.sequence;
+      sent.duplicate === true ? promisedSequences.promise(peer.context.ids) : sent.sequence;
     if (transaction === undefined)
       return reply((await publisher.publish(client, entity, messages)).map(numberOf));
     const promised = messages.map(() => promisedSequences.promise(peer.context.ids));
