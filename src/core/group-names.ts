@@ -21,6 +21,17 @@ export interface AliasedNames extends ChannelNames {
   aliasTarget(alias: ChannelName): ChannelName | undefined;
   /** Whether a queue or log, not a message group, has exactly this name. */
   exists(name: ChannelName): boolean;
+  isBatchLog(name: ChannelName): boolean;
+}
+
+/** The further parts of a batch log are named `{log}~1` and so on. Its first part is the log itself, which this suffix names explicitly. */
+export const FIRST_PART_SUFFIX = '~0';
+
+/** Resolves the explicit name of a batch log's first part. Any other name is returned as it is. */
+export function resolveFirstPart(name: ChannelName, names: AliasedNames): ChannelName {
+  if (!name.endsWith(FIRST_PART_SUFFIX) || names.exists(name)) return name;
+  const log = name.slice(0, -FIRST_PART_SUFFIX.length) as ChannelName;
+  return names.isBatchLog(log) ? log : name;
 }
 
 /** The longest queue that `name` can be a group of. Tries each separator's last and first occurrence only. */

@@ -1,4 +1,4 @@
-import { prefixFinder } from '../../connectors/kit/channel-prefixes.js';
+import { prefixFinder, queueNameCheck } from '../../connectors/kit/channel-prefixes.js';
 import { createClients } from '../../connectors/kit/access/clients.js';
 import type { CredentialList } from '../../connectors/kit/access/credential-list.js';
 import type { Connector, ConnectorContext } from '../../connectors/kit/connector.js';
@@ -17,7 +17,7 @@ import { HostedConnector } from '../../connectors/kit/hosting/hosted-connector.j
 
 /** What the composition root has for its connectors. */
 export type ConnectorHost = HookTargets &
-  Omit<ConnectorContext, 'ownBroker' | 'clients' | 'prefixOf' | 'credentials'> & {
+  Omit<ConnectorContext, 'ownBroker' | 'clients' | 'prefixOf' | 'credentials' | 'requireQueueName'> & {
     readonly credentialsOf: (connector: Descriptor) => CredentialList;
     readonly applyDeclarations: ApplyDeclarations;
   };
@@ -47,6 +47,10 @@ export async function openConnector(
     credentials: credentialsOf(descriptor),
     clients: createClients(gate, host),
     prefixOf: prefixFinder(CHANNELS, broker.registry),
+    requireQueueName: queueNameCheck(broker, {
+      all: CHANNELS,
+      enabled: enabledConnectors(config).flatMap((one) => one.channels),
+    }),
     log: host.log.child({ component: name }),
   };
   const { isPartitioned } = host.placement;

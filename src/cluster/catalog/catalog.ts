@@ -5,7 +5,7 @@ import { CONTROLLER, type PeerPartitions } from '../../core/ports/peer-partition
 import { ON_CONTROLLER, type RoutingTarget } from '../../core/ports/placement.js';
 import { AliasTable } from '../../core/queue/state/alias-table.js';
 import { RegistryStore } from '../../core/registry/registry-store.js';
-import { queueOfGroup, resolveAlias, type AliasedNames } from '../../core/group-names.js';
+import { queueOfGroup, resolveAlias, resolveFirstPart, type AliasedNames } from '../../core/group-names.js';
 import { CHANNEL_NAMES, type RegistryEntry } from '../../core/registry/types.js';
 import { findDifferences } from './differences.js';
 import type { Fact, RecordState } from './facts.js';
@@ -43,6 +43,7 @@ export class Catalog {
       this.channels.queue.get(name)?.settings.subChannelMarks.includes(separator) === true,
     aliasTarget: (alias) => this.aliases.get(alias),
     exists: (name) => this.channels.queue.has(name) || this.channels.log.has(name),
+    isBatchLog: (name) => this.channels.log.get(name)?.settings.batchFormat !== undefined,
   };
   readonly #watchers = new Set<(update: ChannelUpdate) => void>();
   readonly #log: Log;
@@ -77,7 +78,7 @@ export class Catalog {
 
   /** Resolves an alias. A message group of an alias resolves to that group of the alias's target. */
   resolve(name: ChannelName): ChannelName {
-    return this.aliases.size === 0 ? name : resolveAlias(name, this.#names);
+    return resolveFirstPart(this.aliases.size === 0 ? name : resolveAlias(name, this.#names), this.#names);
   }
 
   /** The queue of a resolved name, which may be one of its message groups. Undefined if there is none. */

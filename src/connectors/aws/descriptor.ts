@@ -222,6 +222,7 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
       kind: 'sns-topic',
       type: 'SNS topic',
       messagingSystem: 'aws.sns',
+      topics: { registryKind: 'aws.topic', keyOf: (name) => name },
       ownedWith: 'always',
       // A FIFO topic's sequence and a replay's cursor are queues of one message.
       holdsState: ({ channel, settings: queue }) => channel === 'sns.handshakes' || queue.maxLength === 1,

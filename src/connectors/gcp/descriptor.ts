@@ -112,6 +112,7 @@ export const gcpDescriptor: ConnectorDescriptor<typeof settings> = {
       kind: 'pubsub-topic',
       type: 'Pub/Sub topic',
       messagingSystem: 'gcp_pubsub',
+      topics: { registryKind: 'gcp.topic', keyOf: (name) => name },
       ownedWith: 'always',
     },
   ],

@@ -6,6 +6,12 @@ import { REGISTRY_LISTENER, registryListener } from './schema-registry/config.js
 import { shownAddress } from './schema-registry/records/config.js';
 import { encodeId, PREFIX, resourceOfChannel, TOPIC_KIND, topicOfChannel } from './topics/names.js';
 import { encodePattern } from '../kit/access/right-patterns.js';
+import type { OwningEntry } from '../kit/channel-prefixes.js';
+
+const TOPICS: OwningEntry = {
+  registryKind: TOPIC_KIND,
+  keyOf: (name) => topicOfChannel(PREFIX + name).topic,
+};
 
 const LISTENER = { scheme: '', alpn: [], tryAgain: 'close' } as const;
 
@@ -137,7 +143,9 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
       kind: 'kafka-topic',
       type: 'Kafka topic',
       messagingSystem: 'kafka',
-      ownedWith: { registryKind: TOPIC_KIND, keyOf: (name) => topicOfChannel(PREFIX + name).topic },
+      ownedWith: TOPICS,
+      topics: TOPICS,
+      hasOnlyTopics: true,
       quotaNamesOf: (channel) => [
         channel,
         channel.replace(/(\.?)~\d+$/, (_, dot) => (dot === '' ? '' : '.~0')),

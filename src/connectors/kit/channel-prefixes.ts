@@ -1,5 +1,7 @@
 import type { StateQueueTest } from '../../core/queue-stats-types.js';
 import type { ChannelName } from '../../core/channel-name.js';
+import type { BrokerView } from '../../core/broker-api.js';
+import { BrokerError } from '../../core/errors.js';
 import type { RegistryEntry, RegistryView } from '../../core/registry/types.js';
 
 /** The start of the channel names of one kind of resource. */
@@ -15,6 +17,10 @@ export interface ChannelPrefix {
    * connector existed. `always` is only for the prefixes that the first release reserved.
    */
   readonly ownedWith: 'always' | OwningEntry;
+  /** The registry entries of the topics under this prefix, if a message in a queue of a topic's name would never reach the topic. */
+  readonly topics?: OwningEntry;
+  /** While the connector is enabled, every name under the prefix is a topic's, even before that exists. */
+  readonly hasOnlyTopics?: true;
   /** Ends the names of the connector's own queues that no route or alias may use. */
   readonly reservedSuffix?: string;
   /** Recognizes the queues under this prefix that hold the connector's own state. */
@@ -69,4 +75,31 @@ export type PrefixFinder = (name: string) => ChannelPrefix | undefined;
 
 export function prefixFinder(prefixes: readonly ChannelPrefix[], registry: RegistryView): PrefixFinder {
   return (name) => prefixes.find((one) => belongsTo(one, registry, name));
+}
+
+export function notAQueue(name: string, { type, prefix }: ChannelPrefix): BrokerError {
+  return new BrokerError(
+    'invalid-argument',
+    `Cannot use '${name}' as a queue: it is the name of a ${type}, which would never get the messages. ` +
+      `Create the topic and send to it as an Events Store channel or with \`polymq send\`, or choose a name that does not begin with '${prefix}'.`,
+  );
+}
+
+/** Throws `invalid-argument` for the name of another protocol's topic. Call it before a client creates or fills a queue of any name. */
+export type QueueNameCheck = (name: ChannelName) => void;
+
+/** `enabled` has the prefixes of the enabled connectors. */
+export function queueNameCheck(
+  broker: BrokerView,
+  { all, enabled }: Record<'all' | 'enabled', readonly ChannelPrefix[]>,
+): QueueNameCheck {
+  return (name) => {
+    const real = broker.resolve(name);
+    const found = all.find(({ prefix }) => real.startsWith(prefix));
+    if (found?.topics === undefined) return;
+    const { registryKind, keyOf } = found.topics;
+    const isClaimed = found.hasOnlyTopics === true && enabled.includes(found);
+    if (isClaimed || broker.registry.get(registryKind, keyOf(real.slice(found.prefix.length))) !== undefined)
+      throw notAQueue(real, found);
+  };
 }

@@ -11,7 +11,7 @@ import type { Log } from '../../base/log.js';
 import type { BodyBudget } from '../../base/body-budget.js';
 import type { Faults } from '../../core/faults/faults.js';
 import type { Captures } from './resources/captures.js';
-import type { PrefixFinder } from './channel-prefixes.js';
+import type { PrefixFinder, QueueNameCheck } from './channel-prefixes.js';
 import type { ClientConnection } from '../../transport/net/client-connection.js';
 import type { Clients } from './access/clients.js';
 import type { CredentialList } from './access/credential-list.js';
@@ -167,6 +167,7 @@ export interface ConnectorContext {
   readonly browserOrigins?: string | undefined;
   /** Knows the channel prefixes of all connectors. */
   readonly prefixOf: PrefixFinder;
+  readonly requireQueueName: QueueNameCheck;
   /** The same object for all connectors of a node. */
   readonly bridge?: TopicBridge | undefined;
   /** Its clients wait for this at the start, so that they publish nothing before the declared routes exist. It never rejects. */

@@ -106,6 +106,7 @@ class NativeServer implements ProtocolServer<Endpoints> {
       sessions: this.#sessions,
       counters: this.#counters,
       prefixOf: this.#context.prefixOf,
+      requireQueueName: this.#context.requireQueueName,
       hostName: hostname(),
       version,
       startedAt: this.#context.ports.startedAt,

@@ -1,5 +1,5 @@
 import type { MessageEvents } from '../../core/ports/observer.js';
-import type { PrefixFinder } from '../kit/channel-prefixes.js';
+import type { PrefixFinder, QueueNameCheck } from '../kit/channel-prefixes.js';
 import type { Clients, ProtocolClient } from '../kit/access/clients.js';
 import type { Broker } from '../../core/broker-api.js';
 import type { Placement } from '../../core/ports/placement.js';
@@ -73,6 +73,7 @@ export interface NativeService {
   readonly counters: NativeCounters;
   /** Tells which channels belong to other connectors. */
   readonly prefixOf: PrefixFinder;
+  readonly requireQueueName: QueueNameCheck;
   /** The number of live messages that are always buffered for a subscriber. */
   readonly subscriberBuffer: number;
   /** The host name and the version that Ping reports. */

@@ -2,6 +2,7 @@ import { connect, type ConsumeMessage } from 'amqplib';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.js';
 import { partsOfTags, tagsOfParts } from '../../../src/connectors/kafka/records/tags.js';
+import { channelName } from '../../../src/core/channel-name.js';
 import { startServer, useServer, type ConnectorName } from '../../support/broker/server.js';
 import { NativeClient } from '../../support/protocol-helpers/native-client.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
@@ -116,15 +117,82 @@ describe('a Kafka topic and KubeMQ clients', () => {
     expect(await api.values('table')).toEqual(['fine']);
   });
 
-  it("reports a native queue with the topic's name as a stray queue", async () => {
+  it('refuses the name of a topic with several partitions, and gives each partition by its own', async () => {
+    await api.topic('wide', 3);
+    const native = nativeOf(server());
+    for (const partition of [0, 1, 2]) await store(native, `kafka.wide~${partition}`, `in ${partition}`);
+    const refusal = "Read each of 'kafka.wide~0' to 'kafka.wide~2', or add a route";
+    expect((await native.subscribe({ Channel: 'kafka.wide' }).ended).details).toContain(refusal);
+    await expect(api.call('GET', 'logs/kafka.wide/events')).rejects.toThrow(refusal);
+    for (const partition of [0, 1, 2]) {
+      const Channel = `kafka.wide~${partition}`;
+      expect(await native.subscribe({ Channel, Group: 'g' }).has(1)).toMatchObject([
+        { Body: Buffer.from(`in ${partition}`) },
+      ]);
+      expect(await api.call('GET', `logs/${Channel}/events`)).toMatchObject({
+        events: [{ body: `in ${partition}` }],
+      });
+    }
+    expect((await native.subscribe({ Channel: 'kafka.wide', Group: 'g' }).ended).details).toContain(refusal);
+    expect((await api.values('wide')).toSorted()).toEqual(['in 0', 'in 1', 'in 2']);
+  });
+
+  it('ends the readers of its name when it gets more partitions, and keeps their positions', async () => {
+    await api.topic('growing');
+    const native = nativeOf(server());
+    await store(native, 'kafka.growing', 'first');
+    const whole = native.subscribe({ Channel: 'kafka.growing', ClientID: 'whole' });
+    const part = native.subscribe({ Channel: 'kafka.growing~0', ClientID: 'part' });
+    await Promise.all([whole.has(1), part.has(1)]);
+    const admin = await connected(kafkaOf(server()).admin());
+    await admin.createPartitions({ topicPartitions: [{ topic: 'growing', count: 2 }] });
+    expect((await whole.ended).details).toContain('the topic has 2 partitions');
+    await store(native, 'kafka.growing~0', 'second');
+    await part.has(2);
+    expect(await native.subscribe({ Channel: 'kafka.growing~0', ClientID: 'whole' }).has(1)).toMatchObject([
+      { Body: Buffer.from('second') },
+    ]);
+  });
+
+  it("refuses a queue with a topic's name, and creates none", async () => {
     await api.topic('confused');
-    await nativeOf(server()).send({ Channel: 'kafka.confused', Body: Buffer.from('x') });
-    expect(await api.get('stray-queue', 'kafka.confused')).toMatchObject({
+    await api.create('pubsub-topic', { name: 'confused' });
+    await api.create('sns-topic', { name: 'confused' });
+    const native = nativeOf(server());
+    const Body = Buffer.from('x');
+    const outcome = (call: Promise<{ Error: string }>) => call.then(({ Error }) => Error, String);
+    for (const name of [
+      'kafka.confused',
+      'kafka.confused~1',
+      'kafka.missing',
+      'gcp.confused',
+      'sns.confused',
+    ]) {
+      const refusal = `Cannot use '${name}' as a queue`;
+      expect(await outcome(native.send({ Channel: name, Body }))).toContain(refusal);
+      expect(
+        await outcome(native.send({ Channel: 'jobs', Body, Policy: { MaxReceiveQueue: name } })),
+      ).toContain(refusal);
+      expect(await outcome(native.receive(name))).toContain(refusal);
+      expect(server().broker.queueStats(channelName(name))).toBeUndefined();
+    }
+    await expect(api.send('kafka.missing')).rejects.toThrow(/^400 .*as a queue/);
+    expect(await outcome(native.send({ Channel: 'sqs.undeclared', Body }))).toBe('');
+    await api.send('kafka.confused');
+    expect(await api.values('confused')).toEqual(['hello']);
+  });
+
+  it("reports a stored queue with the topic's name as a stray queue, which stays readable", async () => {
+    await api.topic('strayed');
+    const channel = channelName('kafka.strayed');
+    await server().broker.send([{ channel, body: Buffer.from('old') }], { createMissing: true });
+    expect(await api.get('stray-queue', channel)).toMatchObject({
       stats: { ready: 1 },
       problems: [{ code: 'stray' }],
     });
-    await api.send('kafka.confused');
-    expect(await api.values('confused')).toEqual(['hello']);
+    expect((await nativeOf(server()).receive(channel)).Messages).toMatchObject([
+      { Body: Buffer.from('old') },
+    ]);
   });
 
   it('suggests the topic that a mistyped name is near to', async () => {
@@ -184,6 +252,26 @@ describe('a Kafka topic behind an alias', () => {
     expect(await api.values('stream')).toEqual(['from AMQP', 'from Kafka']);
   });
 
+  it('is an AMQP stream only partition by partition if it has several', async () => {
+    await api.topic('split', 2);
+    await store(nativeOf(server()), 'kafka.split', 'in 0');
+    const connection = await connect(`amqp://127.0.0.1:${server().address('amqp').port}`);
+    onTestFinished(() => connection.close());
+    const received: string[] = [];
+    const consume = async (stream: string, target: string): Promise<void> => {
+      await api.create('alias', { alias: `amqp.default.${stream}`, channel: target });
+      const channel = (await connection.createChannel()).on('error', () => undefined);
+      await channel.assertQueue(stream, { arguments: { 'x-queue-type': 'stream' } });
+      await channel.prefetch(10);
+      await channel.consume(stream, (message) => received.push(String(message?.content)), {
+        arguments: { 'x-stream-offset': 'first' },
+      });
+    };
+    await expect(consume('all', 'kafka.split')).rejects.toThrow(/406.*the topic has 2 partitions/);
+    await consume('first', 'kafka.split~0');
+    await expect.poll(() => received).toEqual(['in 0']);
+  });
+
   it('cannot be a Pub/Sub or SNS topic, whose subscriptions would miss its records', async () => {
     await api.topic('fanned');
     for (const alias of ['gcp.fanned', 'sns.fanned'])
@@ -224,6 +312,7 @@ describe('a store in which Kafka is switched on or off', () => {
     );
     expect(await admin.get('native-queue', 'kafka.queue')).toMatchObject({ stats: { ready: 1 } });
     expect(await admin.get('native-log', 'kafka.log')).toMatchObject({ stats: { events: 2 } });
+    expect((await native.receive('kafka.queue')).Messages).toMatchObject([{ Body: Buffer.from('old') }]);
   });
 
   it('lists topics without the connector, and refuses to read or publish their records', async () => {

@@ -2,7 +2,7 @@ import { CHANNELS, DESCRIPTORS } from '../../../src/app/serving/connectors.js';
 import { BodyBudget } from '../../../src/base/body-budget.js';
 import { SystemClock } from '../../../src/base/clock.js';
 import { MemoryAccount } from '../../../src/base/memory/account.js';
-import { prefixFinder } from '../../../src/connectors/kit/channel-prefixes.js';
+import { prefixFinder, queueNameCheck } from '../../../src/connectors/kit/channel-prefixes.js';
 import { createClients } from '../../../src/connectors/kit/access/clients.js';
 import { CredentialList } from '../../../src/connectors/kit/access/credential-list.js';
 import { NO_IDENTITY } from '../../../src/connectors/kit/access/identity.js';
@@ -25,6 +25,7 @@ export function openAccess(broker: OwnBroker) {
     ownBroker: broker,
     clients: createClients(new OpenGate(broker), { events, clock: new SystemClock(), ids: new SystemIds() }),
     prefixOf: prefixFinder(CHANNELS, broker.registry),
+    requireQueueName: queueNameCheck(broker, { all: CHANNELS, enabled: [] }),
     placement: LOCAL_PLACEMENT,
     identity: NO_IDENTITY,
     events,

@@ -3,7 +3,7 @@ import { unescape } from 'node:querystring';
 import type { NamedResource } from '../../kit/access/stored-access.js';
 
 export const PREFIX = 'kafka.';
-/** The registry kind of topics, by name. */
+/** The registry kind of topics, by name. `subscribeToWholeLog` derives it from the batch format. */
 export const TOPIC_KIND = 'kafka.topic';
 /** Partitions of one topic. */
 export const PARTITIONS_MAX = 1_024;

@@ -24,6 +24,7 @@ import { inputOf } from '../../../transport/net/connection-input.js';
 import { holderOf } from '../../../base/memory/holder.js';
 import { onConnectionFailure } from '../../../transport/net/connection-failures.js';
 import { noteClientFailure } from './client-failures.js';
+import { subscribeToWholeLog } from '../whole-logs.js';
 
 /** One client's connection: it waits for the protocol's code, and keeps track of who has logged in. */
 export class HostedConnection implements PeerConnection {
@@ -171,7 +172,7 @@ export class HostedConnection implements PeerConnection {
         },
       },
       subscribe: (request) =>
-        broker.subscribe({ ...request, connection: connectionOf(this.#socket, textsOf) }),
+        subscribeToWholeLog(broker, { ...request, connection: connectionOf(this.#socket, textsOf) }),
       readLog: (request) => broker.readLog({ ...request, connection: connectionOf(this.#socket, textsOf) }),
       consume: (request) =>
         broker.consume({ consumer, ...request, connection: connectionOf(this.#socket, textsOf) }),

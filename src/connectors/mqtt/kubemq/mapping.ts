@@ -22,6 +22,7 @@ import { isOrdinary, REPLY_PREFIX, targetOf, topicOf, type Target } from './topi
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import { MQTT_RIGHTS } from '../topics/declarations.js';
+import { requireWholeLog, subscribeToWholeLog } from '../../kit/whole-logs.js';
 
 /** Events of a log that are read at a time. */
 const EVENTS_PER_READ = 100;
@@ -106,6 +107,9 @@ export class KubeMqMapping implements Mapping {
     if (kind === 'queue' && (group === undefined || qos === 0))
       throw unsupported(`To consume a queue, subscribe to $share/{group}/${filter} with QoS 1`);
     requireNeeds(client, MQTT_RIGHTS.subscribe.each.mapped, { kind, channel });
+    if (kind === 'log') requireWholeLog(client.broker, channel);
+    if (kind === 'queue' && ownBrokerOf(this.#parts).queueStats(channel) === undefined)
+      this.#parts.context.requireQueueName(channel);
     return kind === 'queue' ? 1 : 0;
   }
 
@@ -178,6 +182,7 @@ export class KubeMqMapping implements Mapping {
       await broker.append([outgoing], { createMissing: true });
       return;
     }
+    this.#parts.context.requireQueueName(channel);
     const policy = expiresAt === 0 ? undefined : { expirationMs: Math.max(expiresAt - clock.now(), 0) };
     const [outcome] = await broker.send([{ ...outgoing, policy }], { createMissing: true });
     if (outcome?.ok === false) throw outcome.error;
@@ -279,7 +284,7 @@ export class KubeMqMapping implements Mapping {
     channel: Target['channel'],
     send: (event: Pick<LiveMessage, 'channel' | 'body' | 'tags'>) => void,
   ): () => void {
-    const subscription = link.client.broker.subscribe({
+    const subscription = subscribeToWholeLog(link.client.broker, {
       channel,
       start: { from: 'new' },
       createMissing: true,

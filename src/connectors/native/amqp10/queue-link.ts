@@ -12,6 +12,7 @@ import { requeue } from '../../../core/lease-ends.js';
 import { byCauseOfClose } from '../../../transport/net/close-cause.js';
 import { holderOf, type Holder } from '../../../base/memory/holder.js';
 import type { OutputPosition } from '../../../base/memory/output-progress.js';
+import { readableQueue } from '../queues/queue-names.js';
 
 const RECEIVE = { messagesMax: 256, bytesMax: 1024 * 1024, waitMs: 60_000 } as const;
 const ACK: Settlement = { kind: 'ack' };
@@ -90,7 +91,7 @@ export class QueueLink {
       const startedAt = clock.now();
       this.#isWaiting = !isDraining;
       const deliveries = await this.#peer.service.broker.receive({
-        channel: this.#channel,
+        channel: readableQueue(this.#peer.service, this.#channel),
         max: Math.min(this.#room, RECEIVE.messagesMax),
         maxBytes: RECEIVE.bytesMax,
         waitMs: isDraining ? 0 : RECEIVE.waitMs,

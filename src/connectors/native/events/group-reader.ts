@@ -4,6 +4,7 @@ import type { ChannelName } from '../../../core/channel-name.js';
 import { BrokerError } from '../../../core/errors.js';
 import type { LogEvent, LogSubscription, StartPosition, SubscribeRequest } from '../../../core/log-types.js';
 import { NATIVE_LIMITS } from '../limits.js';
+import { requireWholeLog, subscribeToWholeLog } from '../../kit/whole-logs.js';
 
 /** One stream that takes events. */
 export interface ReaderMember {
@@ -60,7 +61,8 @@ export class GroupReaders {
     if (reader === undefined) {
       reader = new Reader(this.#subscribe(request), () => void this.#readers.delete(key));
       this.#readers.set(key, reader);
-    } else if (!request.isShared) throw new BrokerError('already-exists', request.takenText);
+    } else if (request.isShared) requireWholeLog(this.#broker, request.channel);
+    else throw new BrokerError('already-exists', request.takenText);
     return reader.add(member);
   }
 
@@ -70,7 +72,7 @@ export class GroupReaders {
 
   #subscribe(request: ReaderRequest): LogSubscription {
     try {
-      return this.#broker.subscribe({
+      return subscribeToWholeLog(this.#broker, {
         channel: request.channel,
         start: request.start,
         durable: request.isTransient === true ? undefined : request.durable,

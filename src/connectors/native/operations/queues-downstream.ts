@@ -24,6 +24,7 @@ import { takingFrom } from '../../../transport/net/consumer-connection.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import { NATIVE_RIGHTS } from '../rights.js';
 import { byCauseOfClose } from '../../../transport/net/close-cause.js';
+import { readableQueue } from '../queues/queue-names.js';
 
 type Call = BidiCall<QueuesDownstreamRequest, QueuesDownstreamResponse>;
 
@@ -156,7 +157,7 @@ class DownstreamSession {
     const { getItemsMax, getWaitMsMin, getWaitMsMax, responseBytes } = NATIVE_LIMITS;
     requireNeeds(this.#service.client, NATIVE_RIGHTS.QueuesDownstream.each.queue, request);
     return this.#service.broker.receive({
-      channel: request.channel as ChannelName,
+      channel: readableQueue(this.#service, request.channel as ChannelName),
       max: request.maxItems > 0 ? Math.min(request.maxItems, getItemsMax) : getItemsMax,
       maxBytes: responseBytes,
       waitMs: Math.min(Math.max(request.waitTimeoutMs, getWaitMsMin), getWaitMsMax),

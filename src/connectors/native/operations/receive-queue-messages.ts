@@ -12,6 +12,7 @@ import { channelNamer } from '../queues/channel-namer.js';
 import { takingFrom } from '../../../transport/net/consumer-connection.js';
 import { requireNeeds, authorize } from '../../kit/access/declarations.js';
 import { NATIVE_RIGHTS } from '../rights.js';
+import { readableQueue } from '../queues/queue-names.js';
 
 /**
  * ReceiveQueueMessages waits for a message and removes messages as they are delivered. With IsPeek,
@@ -66,7 +67,7 @@ async function take(
   caller.on('cancelled', end);
   try {
     const deliveries = await service.broker.receive({
-      channel: request.channel as ChannelName,
+      channel: readableQueue(service, request.channel as ChannelName),
       max: request.maxNumberOfMessages,
       maxBytes: NATIVE_LIMITS.responseBytes,
       waitMs: (request.waitTimeSeconds || NATIVE_LIMITS.waitSecondsDefault) * 1000,

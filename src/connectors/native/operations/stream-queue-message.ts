@@ -28,6 +28,7 @@ import { NATIVE_RIGHTS } from '../rights.js';
 import { causeOfClose } from '../../../transport/net/close-cause.js';
 import { holderOf, type Holder } from '../../../base/memory/holder.js';
 import type { OutputPosition } from '../../../base/memory/output-progress.js';
+import { readableQueue, requireQueueNames } from '../queues/queue-names.js';
 
 type Call = BidiCall<StreamQueueMessagesRequest, StreamQueueMessagesResponse>;
 
@@ -144,7 +145,7 @@ class StreamSession {
     try {
       requireNeeds(this.#service.client, NATIVE_RIGHTS.StreamQueueMessage.each.queue, request);
       const [delivery] = await this.#service.broker.receive({
-        channel: request.channel as ChannelName,
+        channel: readableQueue(this.#service, request.channel as ChannelName),
         max: 1,
         waitMs: (request.waitTimeSeconds || NATIVE_LIMITS.waitSecondsDefault) * 1000,
         dispatchMode: { kind: 'lease', leaseMs: visibilityMs },
@@ -244,6 +245,7 @@ class StreamSession {
     const message = request.modifiedMessage;
     if (held === undefined || message === undefined) return;
     try {
+      requireQueueNames(this.#service, message);
       const outcomes = await move(this.#service.broker, {
         deliveries: [held.delivery],
         sends: [outgoingQueueMessage(message)],

@@ -9,6 +9,7 @@ import { reportRefused } from '../refused-sends.js';
 import type { SendOutcome } from '../../../core/queue-types.js';
 import { requireNeeds } from '../../kit/access/declarations.js';
 import { NATIVE_RIGHTS } from '../rights.js';
+import { requireQueueNames } from './queue-names.js';
 
 /**
  * Shared by the three send methods. It validates every message, stores the valid ones
@@ -87,9 +88,10 @@ function store(
   });
 }
 
-function refusalOf({ client }: NativeService, message: QueueMessage): BrokerError | undefined {
+function refusalOf(service: NativeService, message: QueueMessage): BrokerError | undefined {
   try {
-    requireNeeds(client, NATIVE_RIGHTS.SendQueueMessage.each.message, message);
+    requireNeeds(service.client, NATIVE_RIGHTS.SendQueueMessage.each.message, message);
+    requireQueueNames(service, message);
     return undefined;
   } catch (caught) {
     return BrokerError.from(caught);

@@ -8,11 +8,12 @@ import { NATIVE_RIGHTS } from '../rights.js';
  * is refused first, so that nothing is created for it.
  */
 export async function makeMoveTarget(
-  { broker, client }: NativeService,
+  { broker, client, requireQueueName }: NativeService,
   from: ChannelName,
   to: ChannelName,
 ): Promise<void> {
   requireNeeds(client, NATIVE_RIGHTS.QueuesDownstream.each.move, { from, to });
+  requireQueueName(to);
   if (broker.queueStats(to) !== undefined) return;
   await broker.change([{ do: 'create-queue', channel: to, ifMissing: true }]);
 }

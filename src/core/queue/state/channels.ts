@@ -1,4 +1,5 @@
 import { deferred } from '../../../base/deferred.js';
+import type { LogSettings } from '../../log-types.js';
 import type { ChannelName } from '../../channel-name.js';
 import { channelNameProblem } from '../../channel-name.js';
 import type { CoreContext } from '../../core-context.js';
@@ -6,7 +7,7 @@ import { BrokerError } from '../../errors.js';
 import { ChannelKind, writeOpenChannel } from '../../records/records.js';
 import { EntryWriter } from '../../records/entry-writer.js';
 import type { PeerPartitions } from '../../ports/peer-partitions.js';
-import { resolveAlias, type AliasedNames } from '../../group-names.js';
+import { resolveAlias, resolveFirstPart, type AliasedNames } from '../../group-names.js';
 import { AliasTable } from './alias-table.js';
 import type { GroupedQueue, Queue } from './grouped-queue.js';
 import type { OutboxPort } from '../enqueue/outbox-port.js';
@@ -48,7 +49,7 @@ export class Channels {
   /** Set only when there are peer partitions. */
   outboxPort: OutboxPort | undefined;
   /** The logs by their real names. The log service sets this. */
-  logs: ReadonlyMap<string, unknown> | undefined;
+  logs: ReadonlyMap<string, { readonly settings: LogSettings }> | undefined;
   readonly #names: AliasedNames;
 
   constructor(core: CoreContext, ids: ChannelIds) {
@@ -58,6 +59,7 @@ export class Channels {
       ...core.queues.directory.names,
       aliasTarget: (alias) => this.aliases.get(alias),
       exists: (name) => core.queues.byName.get(name)?.isGroup === false || this.logs?.has(name) === true,
+      isBatchLog: (name) => this.logs?.get(name)?.settings.batchFormat !== undefined,
     };
   }
 
@@ -65,7 +67,7 @@ export class Channels {
   resolve(name: ChannelName): ChannelName {
     const { peerPartitions } = this.#core;
     if (peerPartitions !== undefined) return peerPartitions.resolve(name);
-    return this.aliases.size === 0 ? name : resolveAlias(name, this.#names);
+    return resolveFirstPart(this.aliases.size === 0 ? name : resolveAlias(name, this.#names), this.#names);
   }
 
   find(name: ChannelName): Queue | undefined {

@@ -24,6 +24,7 @@ import type { Json } from '../responses/json.js';
 import type { Routes } from '../security/declared-routes.js';
 import { requireNeeds } from '../../../connectors/kit/access/declarations.js';
 import { PUBLISH } from '../security/rights.js';
+import { requireWholeLog } from '../../../connectors/kit/whole-logs.js';
 
 /** Most logs and most events in one response. */
 const LOGS_PER_ANSWER_MAX = 1000;
@@ -117,6 +118,7 @@ function readRoute(app: Routes, clients: ApiClients, clock: Clock, source: Resou
     const stats = broker.logStats(channel);
     if (stats === undefined)
       throw (await Resources.open(source, clients.clientOf(request))).logNotFound(channel);
+    requireWholeLog(broker, channel);
     const first = from ?? (await firstOfLast(broker, stats, last ?? max));
     let events: readonly LogEvent[] = [];
     const read = { channel, fromSequence: first, max, maxBytes: ANSWER_BYTES_MAX };

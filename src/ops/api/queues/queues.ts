@@ -167,6 +167,7 @@ function sendRoute(app: Routes, context: Context): void {
         );
     rejectTopicOptions(channel, messages);
     requireNeeds(client, PUBLISH.each.target, { channel, usesLog: false });
+    resources.requireQueueName(channel);
     if (unheard !== undefined) await createStandIn(client, unheard);
     const outcomes = await client.broker.send(
       messages.map((message) => outgoing(channel, senderId, message)),
@@ -252,6 +253,7 @@ function moveRoute(app: Routes, context: Context): void {
     const topic = resources.topicOf(channelName(to));
     if (topic === undefined) {
       const target = await existingQueue(context, request, to);
+      resources.requireQueueName(target);
       return withWarnings({ moved: await moveToQueue(move, target) }, resources.warningsFor(target, 'queue'));
     }
     const owner = resources.ownerOf(from);

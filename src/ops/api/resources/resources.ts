@@ -1,5 +1,5 @@
 import { distance } from 'fastest-levenshtein';
-import type { ChannelPrefix } from '../../../connectors/kit/channel-prefixes.js';
+import { notAQueue, type ChannelPrefix } from '../../../connectors/kit/channel-prefixes.js';
 import { isVisible, labelOf, ResourceManager } from '../../../connectors/kit/resources/resource-manager.js';
 import { isNativeKind } from '../../../connectors/kit/resources/resource-kinds.js';
 import type { Resource } from '../../../connectors/kit/resources/resources.js';
@@ -122,6 +122,13 @@ export class Resources {
     const isNative =
       advice !== '' && this.#broker.resolve(channel) === channel && this.#resourcesOf(channel).length === 0;
     return isNative ? [`'${channel}' is a channel of the native API.${advice}`] : [];
+  }
+
+  /** Throws `invalid-argument` if only a topic of a running connector can have this name. */
+  requireQueueName(channel: ChannelName): void {
+    const real = this.#broker.resolve(channel);
+    const claim = this.#claimOf(real);
+    if (claim?.hasOnlyTopics === true) throw notAQueue(real, claim);
   }
 
   /** The error for a queue that does not exist, with what the user may have meant. */

@@ -7,6 +7,7 @@ import type { Consumer, Delivery } from '../../../../core/queue-types.js';
 import type { ChannelHost } from '../host.js';
 import type { ConsumerConnection } from '../../../../core/ports/observer.js';
 import type { ReadGrant } from '../../../../core/access/grants.js';
+import { subscribeToWholeLog } from '../../../kit/whole-logs.js';
 
 type Host = Pick<ChannelHost, 'placement' | 'clock'>;
 
@@ -48,7 +49,7 @@ export class StreamReader implements Consumer {
   #reading = false;
   #cancelled = false;
 
-  /** Throws `not-found` when there is no such log. */
+  /** Throws `not-found` when there is no such log, and `precondition` for a topic with several partitions. */
   constructor(host: Host, options: StreamReaderOptions) {
     this.#host = host;
     this.#options = options;
@@ -74,7 +75,7 @@ export class StreamReader implements Consumer {
   #subscribe(): LogSubscription {
     const start = { from: 'sequence', sequence: this.#sequence } as const;
     const { channel, consumer, connection, unacknowledged } = this.#options;
-    return this.#options.grant.subscribe({ channel, start, consumer, connection, unacknowledged });
+    return subscribeToWholeLog(this.#options.grant, { channel, start, consumer, connection, unacknowledged });
   }
 
   /**
