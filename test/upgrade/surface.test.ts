@@ -16,6 +16,13 @@ const CHANGED_ON_PURPOSE = [
   'setting rest.corsAllowOrigins = "*"',
   // Raised, so that a home automation client can subscribe to each of its devices.
   'setting connectors.mqtt.maxSubscriptions = 1000',
+  // These rules always hold. STRICT_POINTS still takes their names.
+  'strict point inapplicable-fault',
+  'strict point ineffective-fault',
+  'strict point servicebus-scheduled-duplicate',
+  'strict point text-without-schema',
+  'strict point unknown-channel',
+  'strict point untraced-property',
 ];
 
 /** The machine's clock, which a test can set ahead. */

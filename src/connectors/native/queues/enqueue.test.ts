@@ -10,6 +10,7 @@ function refusing(error: BrokerError): NativeService {
   const send = (messages: readonly unknown[]) => Promise.resolve(messages.map(() => ({ ok: false, error })));
   return {
     broker: { send },
+    requireQueueName: () => undefined,
     events: { isObserved: false },
     counters: { requests_refused: 0, messages_sent: 0 },
   } as never;

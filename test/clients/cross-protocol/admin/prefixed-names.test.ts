@@ -12,8 +12,8 @@ const expectStored = async (name: string, ...bodies: string[]) =>
     messages: bodies.map((body) => ({ body })),
   });
 
-const PREFIXES = DESCRIPTORS.flatMap(({ channels }) => channels).flatMap(({ prefix, ownedWith }) =>
-  ownedWith === 'always' ? [] : prefix,
+const PREFIXES = DESCRIPTORS.flatMap(({ channels }) => channels).flatMap(
+  ({ prefix, ownedWith, hasOnlyTopics }) => (ownedWith === 'always' || hasOnlyTopics === true ? [] : prefix),
 );
 
 it.each(PREFIXES)('stores what is sent to an unused name that begins with %s', async (prefix) => {
