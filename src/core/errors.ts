@@ -30,6 +30,7 @@ export type ErrorKind =
  * - `outcome-unknown`: the call may have had its effect (`unavailable`, `draining`).
  * - `queue-deleted`: the queue of some outbox messages is gone. `detail` lists their numbers.
  * - `queue-full`: a partition has no room for some outbox messages. `detail` lists their numbers.
+ * - `rewind-too-large`: a rewind would restore more events than it may (`limit`).
  * - `storage-quota`: a send would reach a channel whose storage quota is used up (`unavailable`).
  * - `unexpected`: something other than a BrokerError was thrown.
  * - `version-conflict`: a compare-and-set of the registry failed. `detail` names the entry.
@@ -44,6 +45,7 @@ export type ErrorCode =
   | 'outcome-unknown'
   | 'queue-deleted'
   | 'queue-full'
+  | 'rewind-too-large'
   | 'storage-quota'
   | 'stream-aborted'
   | 'unexpected'

@@ -99,7 +99,7 @@ export interface RewindRequest {
   readonly keeps: (enqueuedAt: number) => boolean;
   /** Chooses the channel for a restored event, as for a fan-out target. Absent: the queue itself. */
   readonly route?: FanOutTarget['route'];
-  /** Most events to restore. If there are more, the oldest are skipped. */
+  /** Most events to restore. If there are more, the rewind rejects with `rewind-too-large`, and changes nothing. */
   readonly restoreMax: number;
 }
 
@@ -108,8 +108,6 @@ export interface RewindResult {
   readonly restored: number;
   readonly kept: number;
   readonly removed: number;
-  /** Events over `restoreMax`. */
-  readonly skipped: number;
 }
 
 /** The events of a log whose copies are still in a queue. */

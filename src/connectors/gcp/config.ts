@@ -80,7 +80,7 @@ export const gcpConfigSchema = v.object({
   ),
   maxSeekReplay: count(
     1_000_000,
-    'Maximum number of acknowledged messages that one Seek restores. If there are more, the newest are restored.',
+    'Maximum number of acknowledged messages that one Seek restores. A Seek that would restore more fails.',
   ),
   keepAcked: switchSetting(
     "Keep every message in its topic's log for at least 7 days, for readers of other protocols. When off, a message is removed a minute " +

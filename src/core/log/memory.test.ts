@@ -25,7 +25,8 @@ describe('a rewind that needs more memory than there is', () => {
     expect(await broker.send([OTHER])).toMatchObject([{ ok: true }]);
     await world.restart();
     expect(world.broker.queueStats(queue)?.ready).toBe(1);
-    expect(await world.rewind({ restoreMax: 100 })).toMatchObject({ restored: 100, skipped: count - 100 });
+    const wants = (sequence: number): boolean => sequence > count + 1 - 100;
+    expect(await world.rewind({ wants })).toMatchObject({ restored: 100 });
   });
 });
 

@@ -1,6 +1,7 @@
 import { runInTurns, type Steps } from '../../base/slices.js';
 import { sorted } from '../../base/sort-in-steps.js';
 import type { CoreContext } from '../core-context.js';
+import { BrokerError } from '../errors.js';
 import type { GroupedQueue } from '../queue/state/grouped-queue.js';
 import { State } from '../queue/state/message-table.js';
 import type { EventLog } from './event-log.js';
@@ -29,8 +30,6 @@ export interface Plan {
   readonly slots: readonly number[];
   /** Slots to keep that are not copies of an event, sorted by time. */
   readonly others: readonly number[];
-  /** How many of the oldest missing events are skipped because of `restoreMax`. */
-  readonly skipped: number;
 }
 
 type Core = Pick<CoreContext, 'queues' | 'limits'>;
@@ -87,20 +86,24 @@ export async function planOf(core: Core, pages: IndexPages, scope: RewindScope):
   await eachEvent((_index, _entry, slot, isWanted) => {
     if (isWanted && slot < 0) missing++;
   });
-  const skipped = Math.max(missing - request.restoreMax, 0);
-  memory.reservePlan(missing - skipped);
+  if (missing > request.restoreMax)
+    throw new BrokerError(
+      'limit',
+      `Cannot restore ${missing} messages to queue '${request.queue}': the limit is ${request.restoreMax}.`,
+      { errorCode: 'rewind-too-large' },
+    );
+  memory.reservePlan(missing);
 
   const events = new EventIndex(true);
   const slots: number[] = [];
-  let toSkip = skipped;
   await eachEvent((index, entry, slot, isWanted) => {
     if (slot >= 0) held.delete(index.position(entry));
-    if (!isWanted || (slot < 0 && toSkip-- > 0)) return;
+    if (!isWanted) return;
     events.pushFrom(index, entry);
     slots.push(slot);
   });
   const others = await runInTurns(keptOf(core, request, held.values()));
-  return { events, slots, others, skipped };
+  return { events, slots, others };
 }
 
 function* keptOf(core: Core, request: RewindRequest, slots: Iterable<number>): Steps<readonly number[]> {

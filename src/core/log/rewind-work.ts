@@ -157,7 +157,7 @@ export class RewindWork {
     await durable;
     this.#checkAlive();
     const removed = Math.max(this.#removed - this.#kept, 0);
-    return { restored: this.#restored, kept: this.#kept, removed, skipped: plan.skipped };
+    return { restored: this.#restored, kept: this.#kept, removed };
   }
 
   /** Discards what was staged, after a failure before the commit record. */

@@ -11,7 +11,7 @@ describe('rewinding a queue', () => {
     const [first, second] = await world.receive();
     await world.broker.settle({ tokens: [second!], settlement: { kind: 'ack' } });
     const result = await world.rewind({ wants: (sequence) => sequence <= 3 });
-    expect(result).toEqual({ restored: 1, kept: 2, removed: 1, skipped: 0 });
+    expect(result).toEqual({ restored: 1, kept: 2, removed: 1 });
     expect(world.broker.holds(first!)).toBe(false);
     await world.restart();
     expect(await world.drain()).toEqual(['1', '2', '3']);
@@ -80,15 +80,17 @@ describe('rewinding a queue', () => {
     expect(await world.drain()).toEqual([]);
   });
 
-  it('limits the restored messages, but never those already in the queue', async () => {
+  it('changes nothing if it would restore more than its limit, which does not count those already in the queue', async () => {
     const world = await new World().open();
     await world.append('1', '2', '3', '4', '5');
     await world.broker.settle({
       tokens: (await world.receive()).slice(1, 4),
       settlement: { kind: 'ack' },
     });
-    expect(await world.rewind({ restoreMax: 2 })).toEqual({ restored: 2, kept: 2, removed: 0, skipped: 1 });
-    expect(await world.drain()).toEqual(['1', '3', '4', '5']);
+    await expect(world.rewind({ restoreMax: 2 })).rejects.toMatchObject({ errorCode: 'rewind-too-large' });
+    expect(world.broker.queueStats(queue)).toMatchObject({ ready: 0, inFlight: 2 });
+    expect(await world.rewind({ restoreMax: 3 })).toEqual({ restored: 3, kept: 2, removed: 0 });
+    expect(await world.drain()).toEqual(['1', '2', '3', '4', '5']);
   });
 
   it('keeps or drops messages that are not from the log, as requested', async () => {

@@ -8,8 +8,8 @@ import { ticks } from './stream.js';
 const DAY = 24 * 3600 * 1000;
 const channel = topicChannel('top');
 
-async function withMessage(keepAcked = true): Promise<World> {
-  const world = await new World({ keepAcked }).open();
+async function withMessage(): Promise<World> {
+  const world = await new World().open();
   await world.topic('top');
   await world.subscription('sub', 'top');
   await world.publish('top', 'a');
@@ -33,15 +33,8 @@ describe("a deleted topic's log", () => {
     expect(world.broker.logs('')).toEqual([]);
   });
 
-  it('stays until its retention has emptied it', async () => {
+  it('is deleted at once, and its subscriptions keep their backlog', async () => {
     const world = await withMessage();
-    await deleteTopic(world);
-    expect(await logsAfter(world, 6)).toEqual([channel]);
-    expect(await logsAfter(world, 2)).toEqual([]);
-  });
-
-  it('is deleted at once without keepAcked, and its subscriptions keep their backlog', async () => {
-    const world = await withMessage(false);
     await deleteTopic(world);
     expect(world.broker.logs('')).toEqual([]);
     await world.restart();
@@ -56,11 +49,15 @@ describe("a deleted topic's log", () => {
     reader.close();
     await world.broker.change([{ do: 'set-alias', alias: channelName('other'), channel }]);
     expect(await logsAfter(world, 1)).toEqual([channel]);
+    await world.broker.change([{ do: 'remove-alias', alias: channelName('other') }]);
+    expect(await logsAfter(world, 0)).toEqual([]);
   });
 
   it('stays if the topic is created again during the clean-up', async () => {
     const world = await withMessage();
+    const reader = world.broker.subscribe({ channel, start: { from: 'new' } });
     await deleteTopic(world);
+    reader.close();
     world.clock.advance(8 * DAY);
     await ticks();
     await Promise.all([deleteAbandonedLogs(world.services), world.topic('top')]);

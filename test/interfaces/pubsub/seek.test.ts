@@ -107,14 +107,19 @@ describe('seek to a time', () => {
     expect(await world.drain('sub')).toEqual(['after']);
   });
 
-  it('restores at most maxSeekReplay messages, the newest', async () => {
+  it('fails and changes nothing if it would restore more than maxSeekReplay messages', async () => {
     world = await new World({ maxSeekReplay: 2 }).open();
     await world.topic('top');
     await world.subscription('sub', 'top', { retainAckedMessages: true });
     await world.publish('top', 'a', 'b', 'c');
     await world.drain('sub');
-    await world.seek('sub', 0);
-    expect(await world.drain('sub')).toEqual(['b', 'c']);
+    await world.publish('top', 'd');
+    await expect(world.seek('sub', 0)).rejects.toMatchObject({
+      kind: 'precondition',
+      message: expect.stringMatching(/restore 3 messages.*limit is 2.*MAX_SEEK_REPLAY/),
+    });
+    await world.restart();
+    expect(await world.drain('sub')).toEqual(['d']);
   });
 
   it('needs a time or a snapshot, and an attached subscription', async () => {

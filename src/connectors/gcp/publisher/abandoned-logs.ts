@@ -8,9 +8,9 @@ import { topicChannel, topicIdOfChannel } from '../names/resource-names.js';
 import type { GcpServices } from '../services.js';
 import { ownBrokerOf } from '../../../core/access/own-authority.js';
 
-type Services = Pick<GcpServices, 'catalog' | 'config'>;
+type Services = Pick<GcpServices, 'catalog'>;
 
-/** Deletes the logs of deleted topics, once other protocols can read nothing more from them. */
+/** Deletes the logs of deleted topics, which a reader of another protocol or an alias had kept. */
 export async function deleteAbandonedLogs(services: Services): Promise<void> {
   const { catalog } = services;
   const ids: string[] = [];
@@ -21,12 +21,15 @@ export async function deleteAbandonedLogs(services: Services): Promise<void> {
   for (const id of ids) await deleteLogIfAbandoned(services, id);
 }
 
-/** Does nothing if the topic has been created again. */
-export async function deleteLogIfAbandoned({ catalog, config }: Services, topicId: string): Promise<void> {
+/**
+ * Pub/Sub has no use for the log: the topic's subscriptions have their own copies, and neither they nor its snapshots can seek in it.
+ * Does nothing if the topic has been created again.
+ */
+export async function deleteLogIfAbandoned({ catalog }: Services, topicId: string): Promise<void> {
   const broker = ownBrokerOf(catalog);
   const channel = topicChannel(topicId);
   await broker.refresh([channel]);
-  if (!isAbandoned(broker, channel, config.keepAcked)) return;
+  if (!isAbandoned(broker, channel)) return;
   try {
     await broker.change([
       { do: 'remove', kind: TOPIC_KIND, key: topicId, expected: 0 },
@@ -37,12 +40,10 @@ export async function deleteLogIfAbandoned({ catalog, config }: Services, topicI
   }
 }
 
-function isAbandoned(broker: Broker, channel: ChannelName, keepsAcked: boolean): boolean {
+function isAbandoned(broker: Broker, channel: ChannelName): boolean {
   const stats = broker.logStats(channel);
   if (stats?.channel !== channel) return false;
   // A log without a topic's retention was created through another protocol.
   if (stats.settings.inherited === true || stats.settings.retentionMs < LOG_RETENTION_MS) return false;
-  return (
-    (stats.events === 0 || !keepsAcked) && stats.subscriptions === 0 && broker.aliases(channel).length === 0
-  );
+  return stats.subscriptions === 0 && broker.aliases(channel).length === 0;
 }

@@ -108,8 +108,10 @@ async function shortReplay(t: Talk): Promise<void> {
   const { client, consumer } = await subscription(t, { retainAckedMessages: true });
   await client.send(t.name, messages('a b c'));
   await t.drains('Before the seek', consumer, 'a b c');
-  await client.subscriber.seek({ subscription: subscriptionOf(t.name), time: { seconds: 1 } });
-  await t.drains('After the seek', consumer, 'b c');
+  const seek = client.subscriber.seek({ subscription: subscriptionOf(t.name), time: { seconds: 1 } });
+  await refuses('The seek', seek, /MAX_SEEK_REPLAY/);
+  await client.send(t.name, messages('d'));
+  await t.drains('After the seek', consumer, 'd');
 }
 
 async function forgottenAcked(t: Talk): Promise<void> {

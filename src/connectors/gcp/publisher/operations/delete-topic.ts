@@ -30,8 +30,7 @@ const BY_DEAD_LETTER_TOPIC: RegistryIndex = {
 /**
  * Deletes a topic. Its subscriptions keep their backlog but belong to no topic, not even to a new
  * one of the same name. Subscriptions that used it as their dead-letter topic keep those messages
- * from now on. Its log stays for other protocols' readers until retention empties it, and is then
- * deleted too.
+ * from now on. Its log is deleted too, once no reader of another protocol is attached and no alias points to it.
  */
 export async function deleteTopic(services: GcpServices, request: DeleteTopicRequest): Promise<Empty> {
   const { catalog, client, log } = services;

@@ -1,5 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { timestampMs } from '@bufbuild/protobuf/wkt';
+import { BrokerError } from '../../../../core/errors.js';
 import type { RewindRequest } from '../../../../core/log-types.js';
 import { detachedError, invalidArgument, precondition } from '../../errors.js';
 import { routeOf } from '../../registry/catalog.js';
@@ -19,15 +20,15 @@ type Wanted = Pick<RewindRequest, 'wants' | 'keeps'>;
 
 /**
  * Resets a subscription to a time or a snapshot. Its messages and message leases are replaced in
- * one step, during which nothing is dispatched. Restored messages must pass its filter again. At
- * most `maxSeekReplay` acknowledged messages are restored, the newest ones. A snapshot's messages
+ * one step, during which nothing is dispatched. Restored messages must pass its filter again. It
+ * fails if it would restore more than `maxSeekReplay` messages. A snapshot's messages
  * that are not in the topic's log are restored in a second step.
  */
 export async function seek(
   services: GcpServices,
   { subscription: name, target }: SeekRequest,
 ): Promise<SeekResponse> {
-  const { catalog, client, clock, config, log, snapshots, subscriptions } = services;
+  const { catalog, client, clock, config, snapshots, subscriptions } = services;
   const live = subscriptions.require(name);
   const { info } = live;
   const broker = catalog.grants.toReplay(client, 'queue', live.name);
@@ -46,28 +47,25 @@ export async function seek(
       ? wantedBySnapshot(snapshot, snapshots.unackedOf(snapshot))
       : wantedByTime(services, info, { time: time ?? now, now });
   const direct = snapshot === undefined ? '' : snapshots.directMessagesOf(snapshot);
-  const { restored, skipped } = await broker.rewind({
-    queue: live.name,
-    log: topic === undefined ? undefined : topicChannel(topic.id),
-    ...wanted,
-    route: routeOf(broker, info),
-    restoreMax: config.maxSeekReplay,
-  });
+  await broker
+    .rewind({
+      queue: live.name,
+      log: topic === undefined ? undefined : topicChannel(topic.id),
+      ...wanted,
+      route: routeOf(broker, info),
+      restoreMax: config.maxSeekReplay,
+    })
+    .catch(explainLimit);
   live.held.releaseAll();
   live.used(now);
   client?.noteChange('Seek', live.name);
   if (direct !== '') await restoreDirectMessages(broker, info, direct);
-  if (skipped > 0) {
-    log.warn(
-      'A Pub/Sub seek skipped the oldest messages because it reached CONNECTORS_PUB_SUB_MAX_SEEK_REPLAY',
-      {
-        subscription: info.id,
-        restored,
-        skipped,
-      },
-    );
-  }
   return create(SeekResponseSchema);
+}
+
+function explainLimit(caught: unknown): never {
+  if (!(caught instanceof BrokerError && caught.errorCode === 'rewind-too-large')) throw caught;
+  throw precondition(`${caught.message} Seek to a later point, or raise CONNECTORS_PUB_SUB_MAX_SEEK_REPLAY.`);
 }
 
 function checkSameTopic({ record }: SnapshotInfo, topic: ReturnType<GcpServices['catalog']['topic']>): void {
