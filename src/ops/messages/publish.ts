@@ -182,11 +182,10 @@ function lossWarnings(
 
 /** A restore or a send with properties creates a missing native queue, as a plain send does. */
 async function createIfNative(resources: Resources, client: Client, channel: ChannelName): Promise<void> {
-  if (
-    resources.manager.prefixOf(channel) === undefined &&
-    resourceNamed(resources, client, channel) === undefined
-  )
-    await client.broker.change([{ do: 'create-queue', channel, ifMissing: true }]);
+  if (resources.manager.prefixOf(channel) !== undefined) return;
+  const resource = resourceNamed(resources, client, channel);
+  if (resource === undefined || resource.role === 'queue') resources.requireQueueName(channel);
+  if (resource === undefined) await client.broker.change([{ do: 'create-queue', channel, ifMissing: true }]);
 }
 
 function existing(resources: Resources, client: Client, channel: ChannelName): Resource {
