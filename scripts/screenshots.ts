@@ -10,6 +10,7 @@ import { parseArgs } from 'node:util';
 import { chromium } from 'playwright-core';
 import { startPolymq } from '../src/app/index.js';
 import { consoleViews, DESKTOP, PHONE, showView } from '../test/support/console/console-pages.js';
+import { AdminApi } from '../test/support/protocol-helpers/admin-api.js';
 import { program } from '../test/support/harness/foreign.js';
 import { urlOf } from '../test/support/broker/server.js';
 import { Shop, SHOP_CONFIG } from '../test/support/console/shop.js';
@@ -77,7 +78,7 @@ async function trade(): Promise<void> {
     await shop.consumeSqs('fulfilment', 6);
     await shop.consumePubSub('analytics', 12);
     await shop.consumePubSub('recommendations', 20);
-    await shop.admin('queues/servicebus.invoices/receive', { max: 10 });
+    await new AdminApi(running).consume('servicebus.invoices', 10);
     await shop.admin(
       `resources/mqtt-topic/${encodeURIComponent(`fridges/${tick % 4}/temperature`)}/publish`,
       {

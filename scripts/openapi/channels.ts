@@ -76,11 +76,12 @@ export const QUEUES: Topic = {
     },
     'POST /api/v1/queues/{channel}/receive': {
       id: 'receiveMessages',
-      summary: 'Take messages out of a queue',
-      description: 'Without `leaseMs` they are acknowledged at once, so they are lost if the response is.',
+      summary: 'Lease messages of a queue',
+      description:
+        'Settle each message with its receipt. One that is not settled returns to the queue when its lease ends.',
       body: fromShape(receiveBody, {
         ...WAIT,
-        leaseMs: 'Lease the messages for this long, to settle them later.',
+        leaseMs: 'How long the messages are leased.',
       }),
       responses: { 200: ['The messages.', 'QueuedMessages'] },
       errors: [404],

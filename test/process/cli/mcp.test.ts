@@ -263,9 +263,7 @@ describe('a wait without the test API', () => {
     const [messageId] = await fill(server(), 'traced', 'x');
     const wait = { messageId, event: 'acked', timeoutMs: 600 };
     expect((await (await connect()).call('wait_for_message', wait)).data).toEqual({ found: false });
-    const { call } = await connect(() =>
-      new AdminApi(server()).call('POST', 'queues/sqs.traced/receive', {}),
-    );
+    const { call } = await connect(() => new AdminApi(server()).consume('sqs.traced'));
     expect((await call('wait_for_message', wait)).data).toMatchObject({
       found: true,
       message: { event: 'acked' },
@@ -279,7 +277,7 @@ describe('a wait without the test API', () => {
     await api.create('sns-subscription', { topic: 'heard', queue: 'quick' });
     for (const name of ['heard', 'unheard'])
       await api.call('POST', `resources/sns-topic/${name}/publish`, { body: 'C-1' });
-    await api.call('POST', 'queues/sqs.quick/receive', {});
+    await api.consume('sqs.quick');
     const { call } = await connect();
     const waits = ['sqs.quick', 'sqs.*', 'sns.heard', 'sns.unheard', 'sqs.typo'].map(
       async (channel) => (await call('wait_for_message', { channel, text: 'C-1', timeoutMs: 0 })).data,

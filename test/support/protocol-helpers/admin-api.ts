@@ -61,6 +61,15 @@ export class AdminApi {
   topology(query = ''): Promise<TopologyJson> {
     return this.call('GET', `topology?${query}`);
   }
+
+  /** Receives messages and acknowledges them. */
+  async consume(channel: string, max = 1): Promise<void> {
+    const { messages } = (await this.call('POST', `queues/${channel}/receive`, { max })) as {
+      messages: { receipt: string }[];
+    };
+    const receipts = messages.map(({ receipt }) => receipt);
+    if (receipts.length > 0) await this.call('POST', `queues/${channel}/settle`, { action: 'ack', receipts });
+  }
 }
 
 export function pathOf(kind: string, id: string): string {

@@ -162,7 +162,10 @@ describe.skipIf(natsMissing !== undefined)('native clients at different nodes of
       expect(await admin(nodes, `queues/${queue}/move`, { to: 'all' })).toEqual({ moved: 1 });
     await expect.poll(() => admin(nodes.third, 'queues/all'), SOON).toMatchObject({ ready: 5 });
     expect(await admin(nodes, 'queues/all/receive', { max: 2 })).toMatchObject({ messages: [{}, {}] });
-    expect(await admin(nodes, 'queues/all/purge', {})).toMatchObject({ ready: 3 });
+    expect(await admin(nodes, 'queues/all/purge', { inFlight: true })).toMatchObject({
+      ready: 3,
+      inFlight: 2,
+    });
   });
 
   it('a stream of events over many stores keeps the order of each', async () => {

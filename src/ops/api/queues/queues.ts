@@ -45,10 +45,12 @@ export const peekQuery = v.object({
   max: v.optional(wholeInQuery(1, MESSAGES_PER_REQUEST_MAX), '10'),
   ...DECODE_QUERY,
 });
+/** As long as SQS's default visibility timeout. */
+const DEFAULT_LEASE_MS = 30_000;
 export const receiveBody = structure({
   max: v.optional(count, 1),
   waitMs: v.optional(whole(0, WAIT_MS_MAX), 0),
-  leaseMs,
+  leaseMs: v.optional(leaseMs.wrapped, DEFAULT_LEASE_MS),
 });
 export const purgeBody = structure({
   delayed: v.optional(v.boolean(), true),
@@ -196,7 +198,7 @@ function removalRoutes(app: Routes, context: Context): void {
   const { clients } = context;
   app.post<OfChannel>('/api/v1/queues/:channel/receive', async (request): Promise<Json<'QueuedMessages'>> => {
     const { max, waitMs, leaseMs: ms } = readBody(receiveBody, request.body);
-    const dispatchMode: DispatchMode = ms === undefined ? { kind: 'auto' } : { kind: 'lease', leaseMs: ms };
+    const dispatchMode: DispatchMode = { kind: 'lease', leaseMs: ms };
     const channel = await existingQueue(context, request, request.params.channel);
     const gone = new AbortController();
     const { socket } = request.raw;
@@ -214,7 +216,7 @@ function removalRoutes(app: Routes, context: Context): void {
       () => gone.abort(),
       () => clients.brokerOf(request).receive({ ...wanted, dispatchMode }),
     );
-    if (socket.destroyed && ms !== undefined && deliveries.length > 0) {
+    if (socket.destroyed && deliveries.length > 0) {
       await clients.brokerOf(request).settle({ tokens: deliveries, settlement: requeue('unsent') });
       return { messages: [] };
     }
@@ -277,6 +279,5 @@ function publicStats(stats: QueueStats): QueueStats {
 
 function deliveryJson(delivery: Delivery): Json<'QueuedMessages'>['messages'][number] {
   const { message, sequence, enqueuedAt, receiveCount } = delivery;
-  const receipt = delivery.leaseEndsAt === undefined ? undefined : receiptOf(delivery);
-  return { ...messageJson(message), sequence, enqueuedAt, receiveCount, receipt };
+  return { ...messageJson(message), sequence, enqueuedAt, receiveCount, receipt: receiptOf(delivery) };
 }

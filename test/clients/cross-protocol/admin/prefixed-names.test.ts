@@ -48,3 +48,19 @@ it('publishes to an MQTT topic once it has a subscriber, although earlier sends 
   for (const payload of ['sent', 'published']) await client.expect({ payload });
   await expectStored('mqtt.lamp', 'early');
 });
+
+it("refuses every way to fill a queue with Kafka's prefix", async () => {
+  const saved = { body: 'saved', saved: { attributes: [], properties: {} } };
+  await expect(send('kafka.inbox', 'sent')).rejects.toThrow('as a queue');
+  await expect(post('queues/kafka.inbox/publish', saved)).rejects.toThrow('as a queue');
+});
+
+it('leases what it receives, until that is settled', async () => {
+  await send('leased', 'sent');
+  const api = new AdminApi(server());
+  const { messages } = (await post('queues/leased/receive', {})) as { messages: { receipt: string }[] };
+  expect(await api.call('GET', 'queues/leased')).toMatchObject({ ready: 0, inFlight: 1 });
+  await post('queues/leased/settle', { action: 'release', receipts: messages.map(({ receipt }) => receipt) });
+  await api.consume('leased');
+  expect(await api.call('GET', 'queues/leased')).toMatchObject({ ready: 0, inFlight: 0 });
+});
