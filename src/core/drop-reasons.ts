@@ -16,7 +16,8 @@ export const DROP_REASONS = {
   'log-retention': { event: 'expired', isChosen: true },
   compacted: { event: 'dropped', isChosen: true },
   overflow: { event: 'dropped', isChosen: true },
-  'queue-full': { event: 'dropped', isChosen: true },
+  // Some senders are not told, such as the publisher whose message a full MQTT session refuses.
+  'queue-full': { event: 'dropped', isChosen: false },
   rejected: { event: 'dropped', isChosen: true },
   'delivery-limit': { event: 'dropped', isChosen: true },
   purged: { event: 'purged', isChosen: true },

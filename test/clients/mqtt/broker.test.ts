@@ -5,7 +5,7 @@ import type { RunningBroker } from '../../../src/app/index.js';
 import { ManualClock } from '../../../src/base/clock.js';
 import { channelName } from '../../../src/core/channel-name.js';
 import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { startServer, type ServerOptions } from '../../support/broker/server.js';
+import { metricsOf, startServer, type ServerOptions } from '../../support/broker/server.js';
 import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
 import { persistent, RawMqtt } from '../../support/protocol-helpers/mqtt-wire.js';
 import { warningLog } from '../../support/cluster/nats-node.js';
@@ -193,7 +193,7 @@ describe('limits', () => {
       maxSubscriptions: 1,
       maxSessions: 4,
     };
-    const { open } = await start({ config: { connectors: { mqtt } } });
+    const { open, running } = await start({ config: { connectors: { mqtt } } });
     const [away, slow, quick, publisher] = [
       await open(persistent('away')),
       await open(),
@@ -216,6 +216,8 @@ describe('limits', () => {
     const back = await open(persistent('away'));
     for (const contentType of ['0', '1']) await back.receive({ properties: { contentType } });
     expect(await back.rest()).toEqual([]);
+    // The alert PolymqMessagesDropped watches this reason.
+    expect(await metricsOf(running)).toMatch(/messages_dropped_total\{reason="queue-full"\S* [1-9]/);
     expect(await quick.subscribe('more')).toBe(0x97);
     expect(await publisher.subscribe(`${'+/'.repeat(200)}+`)).toBe(0x8f);
     await publisher.publish('one', 'x', { retain: true });

@@ -69,6 +69,7 @@ const CASES: readonly (readonly [string | undefined, Samples])[] = [
   ['PolymqStoreFailure', { 'polymq_store_unavailable{}': '1+0x30' }],
   ['PolymqRouteBacklog', { 'polymq_route_backlog_messages{route="r"}': '2000000+0x30' }],
   ['PolymqMessagesDropped', { 'polymq_messages_dropped_total{reason="target-missing"}': '0+1x30' }],
+  ['PolymqMessagesDropped', { 'polymq_messages_dropped_total{reason="queue-full"}': '0+1x30' }],
   ['PolymqDamagedMessages', { 'polymq_damaged_messages_total{}': '1+0x30' }],
   ['PolymqClusterWithoutLeader', { 'polymq_partitions_without_leader{}': '1+0x30' }],
   ['PolymqClusterWithoutLeader', { 'polymq_cluster_controller_leader{}': '0+0x30' }],

@@ -118,7 +118,7 @@ groups:
             if it does not recover.
 
       - alert: PolymqMessagesDropped
-        expr: increase(polymq_messages_dropped_total{reason=~"target-missing|dead-letter-unrouted|undeliverable|delivery-failed|slow-subscriber|loop|not-stored|damaged"}[10m]) > 0
+        expr: increase(polymq_messages_dropped_total{reason=~"queue-full|target-missing|dead-letter-unrouted|undeliverable|delivery-failed|slow-subscriber|loop|not-stored|damaged"}[10m]) > 0
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} has dropped messages for the reason {{ $labels.reason }}.'
