@@ -12,7 +12,7 @@ import { findUnknownVariables, type UnknownVariable } from '../ops/config/unknow
 import { PRIVATE_SETTINGS, privateDefaults } from './dev/private-broker.js';
 import { withImpliedDefaults } from './implied-defaults.js';
 import type { ImportRequest } from './import/imports.js';
-import { addressWarnings } from './kubemq/addresses.js';
+import { addressDefaults } from './kubemq/addresses.js';
 import {
   checkUnsupportedVariables,
   isKubemqVariable,
@@ -83,6 +83,7 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
   const imported = new Map([...(imports?.values ?? [])].filter(([key]) => !ownDefaults.has(key)));
   const defaults = [
     valuesSource('default', ownDefaults),
+    addressDefaults(environment, (key) => isOn(key) || key in switches),
     ...profile,
     valuesSource('default', new Map<string, unknown>([...memoryDefaults(), ...Object.entries(switches)])),
   ];
@@ -104,7 +105,6 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
     ...disagreeingNames([...sources, ...profile], loaded.config),
     ...aliases.warnings,
     ...unsupported.warnings,
-    ...addressWarnings(environment, loaded),
     ...(isPrivate ? [] : volumeWarnings(loaded.config, readMounts())),
     ...foreign.warnings,
     ...(choice?.notes ?? []).map((note) => `--only: ${note}`),

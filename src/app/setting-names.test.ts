@@ -78,7 +78,7 @@ async function read(key: string, environment: Variables, input: Partial<ConfigIn
     isOffline: true,
     ...input,
   });
-  const warnings = loaded.warnings.filter((line) => !/has no effect without|looks like a move/.test(line));
+  const warnings = loaded.warnings.filter((line) => !line.includes('has no effect without'));
   return { value: valueAt(loaded.config, key.split('.')), warnings };
 }
 

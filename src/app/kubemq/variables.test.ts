@@ -224,19 +224,27 @@ describe('the older variables of TLS', () => {
   });
 });
 
-it.each<[Variables, string[]]>([
-  [{ CONNECTORSMQTT_ENABLE: 'true' }, ['MQTT_MAPPING', 'AMQP10_DEFAULT_DIALECT']],
+it.each<[Variables, string, string]>([
+  [{ CONNECTORSMQTT_ENABLE: 'true' }, 'kubemq', 'rabbitmq'],
+  [{ CONNECTORS_AMQP10_ENABLE: 'true', CONNECTORS_GRPC_ENABLE: 'true' }, 'standard', 'kubemq'],
+  [{ CONNECTORS_AMQP10_DEFAULT_PATTERN: 'queues', POLYMQ_PROFILE: 'dev' }, 'kubemq', 'kubemq'],
   [
-    { CONNECTORS_AMQP10_DEFAULT_PATTERN: 'queues', CONNECTORS_MQTT_ENABLE: 'false' },
-    ['AMQP10_DEFAULT_DIALECT'],
+    {
+      CONNECTORSMQTT_MAPPING: 'standard',
+      CONNECTORS_AMQP10_DEFAULT_DIALECT: 'rabbitmq',
+      POLYMQ_PROFILE: 'dev',
+    },
+    'standard',
+    'rabbitmq',
   ],
-  [{ CONNECTORS_GRPC_ENABLE: 'true', CONNECTORS_AMQP_AMQP10_ENABLE: 'false' }, ['MQTT_MAPPING']],
-  [{ CONNECTORSMQTT_MAPPING: 'standard', CONNECTORS_AMQP10_DEFAULT_DIALECT: 'rabbitmq' }, []],
-  [{ CONNECTORS_MQTT_ENABLE: 'true', CONNECTORS_AMQP10_ENABLE: 'true' }, []],
-])("warns with %j of the addresses that are not KubeMQ's: %j", async (environment, names) => {
-  const { warnings } = await read(environment);
-  expect(warnings.map((line) => /CONNECTORS_(\w+)=kubemq/.exec(line)?.[1])).toEqual(names);
-});
+  [{ CONNECTORS_MQTT_ENABLE: 'true', CONNECTORS_AMQP10_ENABLE: 'true' }, 'standard', 'rabbitmq'],
+])(
+  "with %j, MQTT's addresses are %s, and those of AMQP 1.0 %s",
+  async (environment, mapping, defaultDialect) => {
+    const { config } = await read(environment, { all: false });
+    expect(config.connectors).toMatchObject({ mqtt: { mapping }, amqp10: { defaultDialect } });
+  },
+);
 
 describe("a volume at KubeMQ's path", () => {
   const anonymous = `/var/lib/docker/volumes/${'5f'.repeat(32)}/_data`;

@@ -121,7 +121,7 @@ const mqtt = v.object({
   mapping: choiceSetting(
     ['standard', 'kubemq'],
     'standard',
-    "With `kubemq`, the topics under `queues/`, `store/`, `events/`, `commands/` and `queries/` are the native API's channels.",
+    "With `kubemq`, the topics under `queues/`, `store/`, `events/`, `commands/` and `queries/` are the native API's channels. That is the default if one of KubeMQ's own variables is set, such as `CONNECTORSMQTT_ENABLE`.",
   ),
   defaultPattern: choiceSetting(
     ['events', 'store', 'none', 'mqtt'],
