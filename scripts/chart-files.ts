@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { stringify } from 'yaml';
 import { natsConfig } from '../src/app/cli/cluster-init/nats-config.js';
 import { SECURED_SETTINGS } from '../src/app/cli/security/secured-setup.js';
+import { LOGIN_KEYS } from '../src/app/implied-defaults.js';
 import { SETTINGS } from '../src/app/settings.js';
 
 const DEPLOY = join(import.meta.dirname, '../deploy');
@@ -56,6 +57,12 @@ function securedSettings(): string {
   );
 }
 
+/** By variable: the key of each setting that decides whether the broker has logins. */
+function loginSettings(): string {
+  const deciding = SETTINGS.filter(({ key }) => key === 'authentication.enable' || LOGIN_KEYS.includes(key));
+  return stringify(Object.fromEntries(deciding.map(({ environment, key }) => [environment, key])));
+}
+
 /** The documented key of a setting, by each of its other keys. */
 function otherKeys(): string {
   return stringify(
@@ -67,6 +74,7 @@ function otherKeys(): string {
 export function chartFiles(): ReadonlyMap<string, string> {
   const files = [
     ['nats.conf', 'what `polymq cluster init` writes', natsConfigOfPod()],
+    ['logins.yaml', 'the settings that turn logins on', loginSettings()],
     ['other-keys.yaml', 'the settings that have several keys', otherKeys()],
     ['secured.yaml', 'what `polymq secure` writes', securedSettings()],
     [

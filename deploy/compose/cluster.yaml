@@ -3,8 +3,8 @@
 #   docker compose -f deploy/compose/cluster.yaml up --build --wait
 #
 # Every node serves every client. Node 1 is published on the usual ports, node 2 on those plus 100, and node 3 on those plus 200.
-# Ports are published on 127.0.0.1, because the broker accepts every client until you turn on authentication.
-# Set BIND_ADDRESS=0.0.0.0 to accept connections from other machines. NATS is reachable only inside the Compose network.
+# The nodes ask for no login, so their ports are published on 127.0.0.1. NATS is reachable only inside the Compose network.
+# For other machines, replace AUTHENTICATION_ENABLE with logins (see docs/security.md), and then set BIND_ADDRESS=0.0.0.0.
 name: polymq-cluster
 
 x-nats: &nats # Use NATS 2.12 or later. Older servers can keep a wrong replica after a network partition.
@@ -26,6 +26,7 @@ x-polymq: &polymq
   stop_grace_period: 60s
   # Add any setting from docs/settings.md here. All nodes need the same settings, except for Kafka's addresses.
   environment: &settings
+    AUTHENTICATION_ENABLE: 'false'
     STORE_ENGINE: nats
     NATS_URL: nats-1:4222,nats-2:4222,nats-3:4222
     NATS_MONITOR_URL: http://nats-1:8222,http://nats-2:8222,http://nats-3:8222

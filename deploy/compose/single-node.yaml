@@ -2,8 +2,8 @@
 #
 #   docker compose -f deploy/compose/single-node.yaml up --build --wait
 #
-# Ports are published on 127.0.0.1, because the broker accepts every client until you turn on authentication.
-# Set BIND_ADDRESS=0.0.0.0 to accept connections from other machines.
+# The broker asks for no login, so its ports are published on 127.0.0.1.
+# For other machines, replace AUTHENTICATION_ENABLE with logins (see docs/security.md), and then set BIND_ADDRESS=0.0.0.0.
 name: polymq
 
 services:
@@ -14,6 +14,7 @@ services:
     stop_grace_period: 60s
     # Add any setting from docs/settings.md here.
     environment:
+      AUTHENTICATION_ENABLE: 'false'
       LOG_LEVEL: info
       # Kafka clients outside the Compose network are told this host. For other machines, put this machine's name here.
       CONNECTORS_KAFKA_PUBLISHED_HOST: localhost

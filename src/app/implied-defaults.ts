@@ -5,17 +5,17 @@ import { requiresClientCertificates } from '../ops/security/exposure.js';
 import { givenValue } from './profile.js';
 import { SETTINGS } from './settings.js';
 
-/** The keys of each switch, and of the settings of which any one turns it on. */
+/** The keys of the settings of which any one turns logins on. */
+export const LOGIN_KEYS: readonly string[] = [
+  'authentication.users',
+  'authentication.jwtConfig.key',
+  'authentication.jwtConfig.filePath',
+  'authentication.oidc.issuer',
+];
+
+/** The key of each switch, and those of the settings of which any one turns it on. */
 const GUARDS: readonly (readonly [switchKey: string, guardKeys: readonly string[]])[] = [
-  [
-    'authentication.enable',
-    [
-      'authentication.users',
-      'authentication.jwtConfig.key',
-      'authentication.jwtConfig.filePath',
-      'authentication.oidc.issuer',
-    ],
-  ],
+  ['authentication.enable', LOGIN_KEYS],
   ['authorization.enable', ['authorization.policyData', 'authorization.filePath']],
 ];
 

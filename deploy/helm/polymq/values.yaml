@@ -50,7 +50,9 @@ cluster:
 
 # Turns on TLS and a login for every port, with the user admin, as `polymq secure` does. The chart's NATS servers get TLS and passwords too.
 secure:
-  enabled: false
+  # Default: true. The upgrade of a release that was installed without it fails until you choose.
+  # With false, the broker accepts every client, unless your own configuration has logins.
+  enabled: null
   # Further names and addresses for the generated certificate, such as that of a load balancer.
   hosts: []
   # With false, you supply the Secrets. A tool that only renders the chart needs that, because it would generate new ones each time.
@@ -175,7 +177,7 @@ serviceMonitor:
   labels: {}
   # How Prometheus verifies the broker's certificate when TLS is on. Default: with ca.crt in tls.existingSecret, for the Service's name.
   tlsConfig: {}
-  # A Secret with a user's token under the key token, for a broker that guards its metrics, as after `polymq secure`. secure.enabled needs none.
+  # A Secret with a user's token under the key token, for a broker that you have secured without secure.enabled.
   tokenSecret: ''
 
 # The alerts of deploy/monitoring, for this release's serviceMonitor. Needs the Prometheus Operator.

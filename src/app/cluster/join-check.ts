@@ -5,6 +5,7 @@ import { NatsUnreachable } from '../../cluster/join.js';
 import { explainDenial } from '../../cluster/nats/permissions.js';
 import { NodeProblems } from '../../cluster/problems.js';
 import type { Config } from '../settings.js';
+import { stepToBeginEmpty } from './inventory/joined-file.js';
 import { noStreams } from './inventory/prepare-to-serve.js';
 import { connectAsNode, examineCluster, type JoinParts } from './join.js';
 import { keepingPartitions, requirePartitions } from './partition-count.js';
@@ -29,7 +30,8 @@ export async function checkJoin({ config, partitions, clock, log }: JoinCheckPar
   });
   requirePartitions(keepingPartitions(config, found), found);
   if (found > 0) return;
-  if (config.nats.requireExisting) throw noStreams();
+  const step = stepToBeginEmpty(config);
+  if (step !== undefined) throw noStreams(step);
   log.warn(
     `NATS has no cluster named ${config.nats.name}, so this node would begin an empty one. Check NATS_NAME and NATS_URL`,
   );

@@ -21,6 +21,7 @@ import { type InstanceParts, started } from '../instance.js';
 import type { Stage } from '../serving/lifecycle.js';
 import type { Serving } from '../serving/serving.js';
 import { VERSION } from '../version.js';
+import { recordJoined, stepToBeginEmpty } from './inventory/joined-file.js';
 import { prepareToServe } from './inventory/prepare-to-serve.js';
 import { formatClusterId } from './inventory/findings.js';
 import { joinCluster, type Cluster } from './join.js';
@@ -242,8 +243,9 @@ export class Membership {
       await prepareToServe(cluster.inventory, {
         partitions: config.nats.gateway ? 1 : partitions,
         isPatient,
-        requireExisting: config.nats.requireExisting,
+        stepToBeginEmpty: stepToBeginEmpty(config),
       });
+      await recordJoined(config);
       await cluster.health.start({ isRestart: isPatient });
       return cluster;
     } catch (error) {

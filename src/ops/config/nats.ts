@@ -37,7 +37,7 @@ export const natsSettings = v.object({
   ),
   requireExisting: switchSetting(
     "Never begin an empty cluster. If NATS has none of this cluster's streams, the node waits and is not ready. Set it after the " +
-      "cluster's first start.",
+      "cluster's first start. A host from `polymq cluster init` does this by itself once it has joined, and the Helm chart from its first upgrade.",
   ),
   replicas: wholeSetting(
     [1, 5],

@@ -2,9 +2,9 @@
 import { expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { polymq, written } from '../../clients/import/rig.js';
-import { chartRenderer, helm } from '../../support/deploy-files/chart.js';
+import { chartRenderer, helm, OPEN } from '../../support/deploy-files/chart.js';
 
-const { render } = chartRenderer();
+const { render } = chartRenderer(OPEN);
 
 const exposed = (nodePort: number) => ({ enabled: true, expose: 'NodePort', nodePort });
 

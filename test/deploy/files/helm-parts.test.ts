@@ -8,14 +8,15 @@ import { parse } from 'yaml';
 import { SECURED_SETTINGS } from '../../../src/app/cli/security/secured-setup.js';
 import { valueAt } from '../../../src/app/serving/connectors.js';
 import { listenersOf } from '../../../src/connectors/kafka/network/listeners.js';
-import { chart, chartRenderer, environmentOf, helm } from '../../support/deploy-files/chart.js';
+import { chart, chartRenderer, environmentOf, helm, OPEN } from '../../support/deploy-files/chart.js';
 import { ascending, openPorts } from '../../support/deploy-files/deployed-settings.js';
 import { RULES_FILE } from '../../support/deploy-files/monitoring.js';
 import { natsServer, program } from '../../support/harness/foreign.js';
 
-const { run, render, folder } = chartRenderer();
+const { run, render, folder } = chartRenderer(OPEN);
 const NATS = 'shop-polymq-nats';
-const SECURED = { secure: { enabled: true } };
+/** The chart's default. */
+const SECURED = { secure: {} };
 const KAFKA = { type: 'LoadBalancer', host: 'kafka.example.com' };
 const promtool = program('promtool', '--version');
 const DEFAULTS = parse(readFileSync(join(chart, 'values.yaml'), 'utf8'));
@@ -45,7 +46,7 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
     };
     const rendered = render({
       config,
-      secure: { enabled: true, hosts: ['192.0.2.1'] },
+      secure: { hosts: ['192.0.2.1'] },
       expose: { kafka: KAFKA },
     });
     const settings = await rendered.config();
@@ -66,6 +67,29 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
     for (const address of ['127.0.0.1', '192.0.2.1']) expect(certificate.checkIP(address)).toBe(address);
   });
 
+  it.each([{}, { existingSecrets: ['mine'] }, { config: { log: { level: 'warn' } } }])(
+    'is open to the network only with secure.enabled=false: %j',
+    async (values) => {
+      const settings = await render(values, { mine: {} }).config();
+      expect(settings).toMatchObject({ host: '0.0.0.0', authentication: { enable: false } });
+    },
+  );
+
+  const KEY = 'k'.repeat(32);
+  it.each([
+    [{ settings: { AUTHENTICATION_JWT_CONFIG_KEY: KEY } }, {}],
+    [{ config: { authentication: { users: [{ name: 'shop', password: 'long-secret' }] } } }, {}],
+    [{ config: `authentication.jwtConfig.key: ${KEY}` }, {}],
+    [{ existingSecrets: ['mine'] }, { AUTHENTICATION_ENABLE: 'true', AUTHENTICATION_JWT_CONFIG_KEY: KEY }],
+  ])('keeps the logins of %j with secure.enabled=false', async (values, mine) => {
+    const { config } = render({ ...values, listeners: { aws: { enabled: false } } }, { mine });
+    expect(await config()).toMatchObject({ host: '0.0.0.0', authentication: { enable: true } });
+  });
+
+  it('does not open a broker whose configuration file it cannot read', () => {
+    expect(render({ existingConfigSecret: 'file' }).env).not.toHaveProperty('AUTHENTICATION_ENABLE');
+  });
+
   it('gives the objects of two releases with long names different names that Kubernetes accepts', () => {
     const names = ['production', 'prod-eu'].flatMap((end) => {
       const values = {
@@ -83,7 +107,7 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
   });
 
   it('renders the same each time, unless it generates Secrets', () => {
-    for (const secure of [{}, { enabled: true, generateSecrets: false }]) {
+    for (const secure of [OPEN.secure, { generateSecrets: false }]) {
       const output = (): string => run(['template', 'shop'], { mode: 'cluster', secure }).stdout;
       expect(output()).toContain('kind: Deployment');
       expect(output()).toBe(output());
@@ -157,8 +181,7 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
   });
 
   it('renders without the values that 0.7.0 lacks, as `helm upgrade --reuse-values` does', () => {
-    const added =
-      'secure existingConfigMaps expose networkPolicy backup restore jobs prometheusRule podOverrides';
+    const added = 'existingConfigMaps expose networkPolicy backup restore jobs prometheusRule podOverrides';
     const absent = Object.fromEntries(added.split(' ').map((name) => [name, null]));
     const nats = { url: 'nats:4222', image: null, persistence: null, resources: null, podOverrides: null };
     for (const values of [{}, { mode: 'cluster', cluster: { nats } }])

@@ -6,7 +6,7 @@ import { chartFiles } from '../../../scripts/chart-files.js';
 import { asNewCluster } from '../../../src/app/cluster/new-cluster.js';
 import { SETTINGS } from '../../../src/app/settings.js';
 import { VERSION } from '../../../src/app/version.js';
-import { chart, chartRenderer, helm, type Named } from '../../support/deploy-files/chart.js';
+import { chart, chartRenderer, helm, OPEN, type Named } from '../../support/deploy-files/chart.js';
 import { ascending, openPorts } from '../../support/deploy-files/deployed-settings.js';
 
 const CLUSTER = { mode: 'cluster', cluster: { nats: { url: 'nats-0.nats:4222,nats-1.nats:4222' } } };
@@ -29,7 +29,7 @@ const EVERYTHING = {
   podLabels: { team: 'shop' },
 };
 
-const { run, render } = chartRenderer();
+const { run, render } = chartRenderer(OPEN);
 
 describe("the Helm chart's files", () => {
   it("deploy the package's version", () => {
@@ -60,7 +60,7 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
       'cluster mode with every option',
       { ...EVERYTHING, mode: 'cluster', cluster: { nats: { url: 'nats:4222', credentialsSecret: 'nats' } } },
     ],
-    ['a secured cluster with its own NATS', { mode: 'cluster', secure: { enabled: true } }],
+    ['a secured cluster with its own NATS', { mode: 'cluster', secure: {} }],
     ['TLS only, without SQS', { tls: TLS, listeners: { aws: { enabled: false } } }],
   ])('in %s', (_, values) => {
     it('passes helm lint --strict', () => {
@@ -117,7 +117,7 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
 
   it('runs a cluster as a Deployment on the given NATS servers', async () => {
     const { kinds, workload, pod, config } = render(CLUSTER);
-    expect(kinds).toEqual(['ConfigMap', 'Deployment', 'PodDisruptionBudget', 'Service']);
+    expect(kinds).toEqual(['ConfigMap', 'ConfigMap', 'Deployment', 'PodDisruptionBudget', 'Service']);
     expect(workload.spec).toMatchObject({ replicas: 3, strategy: { rollingUpdate: { maxSurge: 0 } } });
     expect(pod.spec).toHaveProperty('affinity.podAntiAffinity');
     // A local volume would make `kubectl drain` refuse the pod.
@@ -219,7 +219,7 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
   });
 
   it('opens no port that a variable closes, under any of its names and from any place', async () => {
-    const switches = Object.keys(render({}).env).filter((name) => name.endsWith('_ENABLE'));
+    const switches = Object.keys(render({}).env).filter((name) => /^(?!AUTH).*_ENABLE$/.test(name));
     const names = SETTINGS.filter(({ environment }) => switches.includes(environment));
     const closing = (nameOf: (setting: (typeof names)[number]) => string | undefined) =>
       Object.fromEntries(names.map((setting) => [nameOf(setting) ?? setting.environment, 'false']));

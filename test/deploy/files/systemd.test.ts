@@ -22,7 +22,7 @@ describe('the systemd unit', () => {
   it('keeps the store in its state directory and listens on loopback with the example file', async () => {
     const config = await deployedConfig({ ...environment, ...assignments(example, /^(\w+)=(.*)$/gm) });
     expect(config.store.path).toBe(`/var/lib/${directives['StateDirectory']}`);
-    expect(config.host).toBe('127.0.0.1');
+    expect(config.host).toBe('localhost');
     expect(Number(directives['TimeoutStopSec']) * 1000).toBeGreaterThan(2 * config.shutdown.graceMs);
   });
 

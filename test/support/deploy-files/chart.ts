@@ -7,7 +7,7 @@ import { parseAllDocuments } from 'yaml';
 import type { Config } from '../../../src/app/settings.js';
 import { temporaryFolder } from '../harness/folder.js';
 import { program } from '../harness/foreign.js';
-import { deployedConfig } from './deployed-settings.js';
+import { deployedConfig, IMAGE_VARIABLES } from './deployed-settings.js';
 
 export interface Named {
   readonly name: string;
@@ -72,14 +72,19 @@ export function environmentOf(container: Container, manifests: readonly Manifest
   return env;
 }
 
-/** Call it once for a test file. The release is named `shop`. */
-export function chartRenderer() {
+export const OPEN = { secure: { enabled: false } };
+
+/** Call it once for a test file. The release is named `shop`, and has `base` unless a call replaces those values. */
+export function chartRenderer(base: object = {}) {
   const scratch = temporaryFolder();
   afterAll(() => scratch.remove());
 
   function run(command: readonly string[], values: object): SpawnSyncReturns<string> {
     const file = join(scratch.path, 'values.json');
-    writeFileSync(file, JSON.stringify({ image: { repository: 'registry.example.com/polymq' }, ...values }));
+    writeFileSync(
+      file,
+      JSON.stringify({ image: { repository: 'registry.example.com/polymq' }, ...base, ...values }),
+    );
     return spawnSync(helm ?? '', [...command, chart, '--values', file], { encoding: 'utf8' });
   }
 
@@ -102,8 +107,8 @@ export function chartRenderer() {
     const config = (): Promise<Config> => {
       const file = join(scratch.path, 'polymq.yaml');
       const name = pod.spec.volumes?.find((volume) => volume.name === 'config')?.configMap?.name;
-      writeFileSync(file, find('ConfigMap', name ?? '')?.data?.['polymq.yaml'] ?? '');
-      return deployedConfig(env, { file });
+      writeFileSync(file, find('ConfigMap', name ?? '')?.data?.['polymq.yaml'] ?? '{}');
+      return deployedConfig({ ...IMAGE_VARIABLES, ...env }, { file });
     };
     const kinds = manifests.map(({ kind }) => kind).sort();
     return { manifests, kinds, find, workload, pod, container, env, config };

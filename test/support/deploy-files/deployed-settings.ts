@@ -7,6 +7,7 @@ import type { TlsSource } from '../../../src/transport/net/tls-gate.js';
 /** Variables that the program reads although they are not settings. The chart's configuration file refers to the last two. */
 const OTHER_VARIABLES = [
   'POLYMQ_CONFIG',
+  'POLYMQ_SERVE_HOST',
   'POLYMQ_API',
   'POLYMQ_CA',
   'POLYMQ_CERT',
@@ -16,6 +17,9 @@ const OTHER_VARIABLES = [
   'ADMIN_PASSWORD',
   'METRICS_PASSWORD',
 ];
+
+/** What the image adds to the variables of a container. */
+export const IMAGE_VARIABLES = { POLYMQ_SERVE_HOST: '0.0.0.0' };
 
 /**
  * The configuration that a deployment file's variables give. Fails the test when one is not a setting or has a value that the broker

@@ -37,7 +37,7 @@ async function setUp() {
     const log = warningLog();
     const node = await startNatsNode(
       { url: nats.url, partitions: 3, requireExisting },
-      { log, config: { connectors } },
+      { log, config: { connectors, store: { engine: 'nats', path: folder.path } } },
     );
     const partitionOf = async (name: string) => {
       const response = await fetch(
@@ -295,6 +295,16 @@ describe.skipIf(natsMissing !== undefined)('a cluster whose NATS has lost data',
     );
     expect(await cluster.cli('store', 'import', file)).toMatchObject({ code: 0, error: '' });
     await (await cluster.start({}, true)).holds('a', ['first']);
+  });
+
+  it("begins no empty cluster on a host that has joined one, until the host's record is deleted", async () => {
+    const cluster = await setUp();
+    mkdirSync(join(cluster.path, 'joined'));
+    await cluster.fill();
+    await cluster.restore('nothing', cluster.streams());
+    await expect(cluster.start()).rejects.toThrow(/none of this cluster's streams.*delete joined\/polymq/);
+    rmSync(join(cluster.path, 'joined/polymq'));
+    await (await cluster.start()).create('a');
   });
 
   it('imports into a cluster whose streams were deleted, although the bucket remains', async () => {

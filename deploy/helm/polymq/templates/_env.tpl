@@ -3,6 +3,7 @@ The container's environment. A setting that contradicts the chart is refused, be
 A listener is turned on only where neither the configuration file nor another variable decides.
 */}}
 {{- define "polymq.env" -}}
+{{- include "polymq.requireSecureChoice" . -}}
 {{- $env := dict -}}
 {{- range $name, $value := .Values.settings -}}
   {{- /* JSON keeps large numbers out of scientific notation, and is how a variable holds a list of declarations. */ -}}
@@ -34,6 +35,7 @@ A listener is turned on only where neither the configuration file nor another va
 {{- range $name, $setting := $defaults -}}
   {{- if not (or (hasKey $inFiles $setting.key) (hasKey $env $name) (hasKey $existingVariables $name)) }}{{ $_ := set $env $name (toString $setting.value) }}{{ end -}}
 {{- end -}}
+{{- if and (include "polymq.isOpen" .) (not $hasOtherVariables) }}{{ $_ := set $env "AUTHENTICATION_ENABLE" "false" }}{{ end -}}
 {{- /* An existing cluster's partitions must not depend on whether the chart can read its Secrets. */ -}}
 {{- $plansPartitions := include "polymq.plansPartitions" . -}}
 {{- if and $plansPartitions (not (or .Values.existingConfigSecret .Values.existingSecrets .Values.existingConfigMaps)) -}}
@@ -62,6 +64,11 @@ A listener is turned on only where neither the configuration file nor another va
 {{- if and $plansPartitions (not (or (hasKey $env "NATS_INITIAL_NODES") (hasKey ($config.nats | default dict) "initialNodes"))) }}
 - name: NATS_INITIAL_NODES
   valueFrom: { configMapKeyRef: { name: {{ include "polymq.fullname" . }}-size, key: initialNodes } }
+{{- end }}
+{{- /* The same holds for this value, which the first upgrade changes. */ -}}
+{{- if and (eq .Values.mode "cluster") (not (or (hasKey $env "NATS_REQUIRE_EXISTING") (hasKey $existingVariables "NATS_REQUIRE_EXISTING") (hasKey $inFiles "nats.requireExisting"))) }}
+- name: NATS_REQUIRE_EXISTING
+  valueFrom: { configMapKeyRef: { name: {{ include "polymq.fullname" . }}-state, key: hasBegun } }
 {{- end }}
 {{- if include "polymq.isSecured" . }}
 {{ include "polymq.adminEnv" . }}
@@ -92,7 +99,7 @@ A listener is turned on only where neither the configuration file nor another va
 {{/*
 The variables that turn listeners on, as YAML, for a broker that also takes variables from ConfigMaps or Secrets. They are then in a
 ConfigMap that the container reads before those, so that the chart never opens a port which one of them closes. Listeners that are
-off have `false` in the container's own variables, which come last.
+off have `false` in the container's own variables, which come last. AUTHENTICATION_ENABLE=false is here for the same reason.
 */}}
 {{- define "polymq.switches" -}}
 {{- if or .Values.existingSecrets .Values.existingConfigMaps -}}
@@ -101,6 +108,9 @@ off have `false` in the container's own variables, which come last.
 {{- if and (include "polymq.isSwitch" $setting) (not (hasKey $inFiles $setting.key)) }}
 {{ $name }}: 'true'
 {{- end }}
+{{- end }}
+{{- if include "polymq.isOpen" . }}
+AUTHENTICATION_ENABLE: 'false'
 {{- end }}
 {{- end -}}
 {{- end }}

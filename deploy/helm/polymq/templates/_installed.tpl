@@ -34,6 +34,13 @@ Results that many templates need are kept in .Values, which is the only map that
 {{- toYaml .Values._workload -}}
 {{- end }}
 
+{{/* `true` once an upgrade has found a ready pod. From then on, a NATS without the cluster's streams has lost them. */}}
+{{- define "polymq.hasBegun" -}}
+{{- $state := (lookup "v1" "ConfigMap" .Release.Namespace (print (include "polymq.fullname" .) "-state")).data -}}
+{{- $status := (include "polymq.installedWorkload" . | fromYaml).status -}}
+{{- or (eq (toString ($state).hasBegun) "true") (not (empty ($status).readyReplicas)) -}}
+{{- end }}
+
 {{/*
 The size in a StatefulSet's template of claims. That template can never change, so an installed one keeps its size, and
 jobs/grow-volumes.yaml changes the claims. Takes (list ROOT STATEFULSET VALUE SIZE).

@@ -1,6 +1,40 @@
 {{/* Not empty when the chart turns on TLS and logins. */}}
 {{- define "polymq.isSecured" -}}
-{{- if (.Values.secure).enabled }}true{{ end -}}
+{{- if ne (toString (.Values.secure).enabled) "false" }}true{{ end -}}
+{{- end }}
+
+{{/* Refuses to secure an installed release by default, because that would lock its clients out. */}}
+{{- define "polymq.requireSecureChoice" -}}
+{{- $workload := include "polymq.installedWorkload" . | fromYaml -}}
+{{- if and $workload (not (kindIs "bool" (.Values.secure).enabled)) -}}
+  {{- $adminSecret := include "polymq.nameOf" (list . "admin") -}}
+  {{- $isSecured := false -}}
+  {{- range $workload.spec.template.spec.containers -}}
+    {{- range .env }}{{ if eq (toString ((.valueFrom).secretKeyRef).name) $adminSecret }}{{ $isSecured = true }}{{ end }}{{ end -}}
+  {{- end -}}
+  {{- if not $isSecured -}}
+    {{- fail (print "This release was installed without secure.enabled, which is now the default. Set secure.enabled=true for TLS and a login on every port, "
+      "which its clients then need (see docs/kubernetes.md#secure). Or set secure.enabled=false to leave it as it is.") -}}
+  {{- end -}}
+{{- end -}}
+{{- end }}
+
+{{/*
+Not empty when the chart sets AUTHENTICATION_ENABLE=false, without which a broker that has no logins does not start in a pod.
+The broker refuses that value beside logins, so the chart leaves it out if the user's configuration has any, or cannot be read.
+*/}}
+{{- define "polymq.isOpen" -}}
+{{- $variables := merge (deepCopy (.Values.settings | default dict)) (include "polymq.existingVariables" . | fromYaml) -}}
+{{- $config := include "polymq.config" . | default (include "polymq.existingConfig" .) | fromYaml -}}
+{{- $inFiles := include "polymq.keysInFile" . | fromYaml -}}
+{{- $decides := or $variables.AUTHENTICATION_CONFIG (and .Values.existingConfigSecret (not (include "polymq.existingConfig" .))) -}}
+{{- range $name, $key := .Files.Get "gen/logins.yaml" | fromYaml -}}
+  {{- /* A key that is written with dots has no nested value to look at. */ -}}
+  {{- $isDotted := and (hasKey $inFiles $key) (not (hasKey ($config.authentication | default dict) (index (splitList "." $key) 1))) -}}
+  {{- $given := list (toString (get $variables $name)) (include "polymq.valueAt" (list $config $key)) -}}
+  {{- if or $isDotted (without $given "" "[]" "<nil>") }}{{ $decides = true }}{{ end -}}
+{{- end -}}
+{{- if not (or $decides (include "polymq.isSecured" .)) }}true{{ end -}}
 {{- end }}
 
 {{/*

@@ -9,6 +9,9 @@
 {{- if include "polymq.plansPartitions" . }}
 {{- $_ := set $maps (print $name "-size") (dict "initialNodes" (max 3 .Values.cluster.replicas | toString)) }}
 {{- end }}
+{{- if eq .Values.mode "cluster" }}
+{{- $_ := set $maps (print $name "-state") (dict "hasBegun" (include "polymq.hasBegun" .)) }}
+{{- end }}
 
 {{- /* While a rollout is stalled, Kubernetes replaces an old pod from the old template. So the release keeps what such templates use. */}}
 {{- if and (eq .Values.mode "cluster") (include "polymq.installedWorkload" . | fromYaml) }}

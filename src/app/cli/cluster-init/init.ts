@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { nkeys } from '@nats-io/transport-node';
+import { JOINED_FOLDER } from '../../cluster/inventory/joined-file.js';
 import { DESCRIPTORS } from '../../serving/connectors.js';
 import { formatDay, issueCertificate } from '../security/certificates.js';
 import {
@@ -14,6 +15,7 @@ import {
 } from '../security/new-files.js';
 import {
   ADMINISTRATOR,
+  besideConfig,
   brokerFiles,
   createAdministrator,
   LOCAL_NAMES,
@@ -137,6 +139,7 @@ async function hostFolder(
   };
   const settings: Record<string, unknown> = {
     host: bindAddressOf(host),
+    'store.path': besideConfig('.'),
     ...natsClientSettings(host, hosts, secrets),
     ...secrets.settings,
   };
@@ -145,6 +148,7 @@ async function hostFolder(
   const files: readonly NewFile[] = [
     ['.', PRIVATE_FOLDER],
     ['data', PRIVATE_FOLDER],
+    [JOINED_FOLDER, PRIVATE_FOLDER],
     ...brokerFiles({ tls, verifier: secrets.administratorVerifier, settings }),
     ...SYSTEMD_UNITS,
     ['nats.conf', PRIVATE, natsConfig(host, hosts, secrets)],

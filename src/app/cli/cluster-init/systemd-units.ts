@@ -1,4 +1,5 @@
 // The units are templates whose instance name is the path of the host's folder, so that the folder can be anywhere.
+import { JOINED_FOLDER } from '../../cluster/inventory/joined-file.js';
 import { PUBLIC, type NewFile } from '../security/new-files.js';
 
 /** NATS's heap is mostly one file block for each stream, which is cheap to collect. By default, Go lets it double between collections. */
@@ -21,6 +22,8 @@ const NODE_UNIT = unitText(
 After=polymq-nats@%i.service`,
   `ExecStart=/usr/bin/env ${START_NODE}
 SyslogIdentifier=polymq
+# The node records there that it has joined, and then never begins an empty cluster.
+ReadWritePaths=-%f/${JOINED_FOLDER}
 # Exit code 2 means an invalid configuration, which a restart cannot fix.
 RestartPreventExitStatus=2`,
 );

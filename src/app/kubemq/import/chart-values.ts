@@ -3,6 +3,7 @@ import { ContentError } from '../../../input/files/problem.js';
 import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
 import type { Table } from '../../../input/schemas/read.js';
 import type { ChartValues } from '../../import/chart-values.js';
+import { LOGIN_KEYS } from '../../implied-defaults.js';
 import { SETTINGS } from '../../settings.js';
 import { clusterVariablesOf } from './cluster-variables.js';
 import { convertVariables, skippedNotes } from './convert-variables.js';
@@ -72,6 +73,7 @@ export function chartValuesOf(spec: Table, name: string): { values: ChartValues;
   const builder = new ValuesBuilder(fields.filter(isOfKubernetes), settings);
   builder.addPods();
   for (const [section, listener] of Object.entries(LISTENERS)) builder.addListener(section, listener);
+  builder.addSecurity();
   builder.addSecrets(`${name}-polymq`);
   return builder.finish(notes);
 }
@@ -127,6 +129,17 @@ class ValuesBuilder {
     for (const key of ['port', 'tlsPort', 'wsPort', 'advertisedHost'])
       this.#set(`listeners.${name}.${key}`, this.#setting(`${keys}.${key}`));
     if (isOn) this.#expose(section, listener);
+  }
+
+  /** The chart's own logins would lock out the clients that KubeMQ's admit. Without any, the chart keeps its default. */
+  addSecurity(): void {
+    if (LOGIN_KEYS.some((key) => this.#settings.has(key))) this.#set('secure.enabled', false);
+    else
+      this.#notes.push(
+        'KubeMQ asked for no login, but the chart turns on TLS and logins. To let its clients in as they are, set `secure.enabled: false`',
+      );
+    // It would conflict with the chart's logins, and the chart sets it when they are off.
+    if (this.#settings.get('authentication.enable') === false) this.#settings.delete('authentication.enable');
   }
 
   addSecrets(secret: string): void {
