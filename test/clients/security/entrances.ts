@@ -76,9 +76,8 @@ const http =
       headers: { 'content-type': type, ...shown },
       createConnection: () => socketTo(target),
     });
-    const [answer] = (await once(sent.end(JSON.stringify(body).replace('NAME', name)), 'response')) as [
-      IncomingMessage,
-    ];
+    const content = method === 'GET' ? '' : JSON.stringify(body).replace('NAME', name);
+    const [answer] = (await once(sent.end(content), 'response')) as [IncomingMessage];
     const said = await text(answer);
     if (answer.statusCode! >= 300 || /"is_?error": ?true/i.test(said))
       throw new Error(`HTTP ${answer.statusCode} ${said}`);
@@ -186,6 +185,11 @@ export const ENTRANCES: readonly Entrance[] = (
     ['MQTT WebSocket', ['mqtt-ws'], 'password', tunnelled(mqttDriver, '/mqtt', 'mqtt')],
   ] as const
 ).map(([name, listeners, shows, use]) => ({ name, listeners, shows, use }));
+
+/** One route of the admin port, such as `GET /metrics`. */
+export function adminRoute(route: string): Entrance {
+  return { name: route, listeners: ['api'], shows: 'token', use: http('Bearer', route, {}) };
+}
 
 const REFUSAL =
   /HTTP 40[13]|unauthenticated|authori[sz]ed|denied|access.refused|SASL|Bad (User|CONNECT)|signature|security token|Closed connection/i;
