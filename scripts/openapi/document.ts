@@ -130,7 +130,7 @@ export function openApiDocument(): string {
           scheme: 'bearer',
           bearerFormat: 'JWT',
           description:
-            'Required with AUTHENTICATION_ENABLE. The `ClientID` claim is the identity in access rules.',
+            'Required on a broker with logins. The `ClientID` claim is the identity in access rules.',
         },
         clientCertificate: {
           type: 'mutualTLS',

@@ -311,7 +311,7 @@ export const KUBEMQ_VARIABLES: Readonly<Record<string, readonly Row[]>> = {
     ),
     unsupported(
       'CONNECTORS_KAFKA_OAUTH_BEARER_* CONNECTORS_KAFKAO_AUTH_BEARER_*',
-      'One provider serves all ports. Set `AUTHENTICATION_ENABLE`, `AUTHENTICATION_OIDC_ISSUER` and `AUTHENTICATION_JWT_AUDIENCE`.',
+      'One provider serves all ports. Set `AUTHENTICATION_OIDC_ISSUER` and `AUTHENTICATION_JWT_AUDIENCE`.',
       { guard: KAFKA_LOGIN },
     ),
     unsupported(

@@ -3,11 +3,11 @@ import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { expectBackupAndRestore } from './support/backups.js';
 import { Ledger } from './support/ledger.js';
 import { Namespace } from './support/namespace.js';
-import { Release, WITH_NATS } from './support/release.js';
+import { OPEN, Release, WITH_NATS } from './support/release.js';
 import { eventually, WAIT_SECONDS } from './support/target.js';
 import { expectGrowth } from './support/volumes.js';
 
-const VALUES = { ...WITH_NATS, config: { log: { level: 'info' } } };
+const VALUES = { ...WITH_NATS, ...OPEN, config: { log: { level: 'info' } } };
 
 describe('a cluster', () => {
   const namespace = new Namespace();

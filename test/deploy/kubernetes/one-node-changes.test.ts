@@ -3,15 +3,16 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { expectBackupAndRestore } from './support/backups.js';
 import { Ledger } from './support/ledger.js';
 import { Namespace } from './support/namespace.js';
-import { previousChart, Release } from './support/release.js';
+import { OPEN, previousChart, Release } from './support/release.js';
 import { TARGET } from './support/target.js';
 import { expectGrowth } from './support/volumes.js';
 
-const VALUES = {
+const RELEASED_VALUES = {
   config: { connectors: { aws: { queues: [{ name: 'declared' }] } } },
   settings: { CONNECTORS_REST_ENABLE: false },
   service: { type: 'NodePort' },
 };
+const VALUES = { ...RELEASED_VALUES, ...OPEN };
 
 describe('one node loses no message', () => {
   const release = new Release(new Namespace());
@@ -20,13 +21,21 @@ describe('one node loses no message', () => {
   const previous = previousImage === undefined ? {} : { chart: previousChart(), image: previousImage };
 
   beforeAll(async () => {
-    await release.deploy(VALUES, previous);
+    await release.deploy(previousImage === undefined ? VALUES : RELEASED_VALUES, previous);
     await ledger.send(await release.endpoint());
   });
   afterAll(() => ledger.stop());
 
+  it('because an upgrade that would lock its clients out is refused', async () => {
+    const pods = await release.pods();
+    await expect(release.deploy(RELEASED_VALUES)).rejects.toThrow(
+      'set secure.enabled=false to leave it as it is',
+    );
+    expect(await release.pods()).toEqual(pods);
+  });
+
   it.skipIf(previousImage === undefined)(
-    'in an upgrade from the previous chart with the same values',
+    'in an upgrade from the previous chart with secure.enabled=false',
     async () => {
       const service = async () => (await release.namespace.get('service/polymq')).spec;
       const before = await service();

@@ -10,7 +10,7 @@ import { temporaryFolder } from '../../support/harness/folder.js';
 import { produceInside } from './support/inside.js';
 import { expectEveryProtocol } from './support/ledger.js';
 import { Namespace } from './support/namespace.js';
-import { Release } from './support/release.js';
+import { OPEN, Release } from './support/release.js';
 import { eventually, nodeAddress, PROJECT } from './support/target.js';
 
 const NODE_PORT = { type: 'NodePort' };
@@ -33,9 +33,9 @@ describe('one node', () => {
   it('prints how each protocol connects, and passes `helm test` without leaving a queue', async () => {
     const notes = await release.deploy({});
     for (const line of [
-      'AWS_ENDPOINT_URL=http://HOST:4566',
-      'amqp://HOST:5672',
-      'bootstrap.servers=HOST:9092',
+      'AWS_ENDPOINT_URL=https://HOST:4566',
+      'amqps://HOST:5671',
+      'bootstrap.servers=HOST:9093',
     ])
       expect(notes).toContain(line.replace('HOST', release.host));
     expect(await release.follow('helm test')).toContain('Succeeded');
@@ -47,6 +47,7 @@ describe('one node', () => {
     const nodePorts = { kafka: randomInt(30_000, 30_080) };
     const others = ['aws', 'pubsub', 'amqp', 'mqtt', 'serviceBus', 'grpc'];
     await release.deploy({
+      ...OPEN,
       expose: {
         ...Object.fromEntries(others.map((name) => [name, NODE_PORT])),
         kafka: { ...NODE_PORT, host: await nodeAddress(), nodePorts },
@@ -65,7 +66,7 @@ describe('one node', () => {
 
   it('serves Kafka through a load balancer', async () => {
     const host = await nodeAddress();
-    await release.deploy({ expose: { kafka: { type: 'LoadBalancer', host } } });
+    await release.deploy({ ...OPEN, expose: { kafka: { type: 'LoadBalancer', host } } });
     // The test stands in for a load balancer's controller. kube-proxy then serves the Service at that address.
     const status = JSON.stringify({ status: { loadBalancer: { ingress: [{ ip: host }] } } });
     await namespace.kubectl(['patch', 'service/polymq-kafka', '--subresource=status', `--patch=${status}`]);
@@ -79,6 +80,7 @@ describe('one node', () => {
     await namespace.putSecret('file', { 'polymq.yaml': 'connectors: { mqtt: { enable: false } }' });
     const containers = [{ name: 'polymq', env: [{ name: 'LOG_LEVEL', value: 'debug' }] }];
     await release.deploy({
+      ...OPEN,
       existingConfigMaps: ['variables'],
       existingSecrets: ['variables'],
       existingConfigSecret: 'file',
@@ -107,8 +109,16 @@ describe('one node', () => {
       SECURITY_CERT_DATA: btoa(read('server.pem')),
       SECURITY_KEY_DATA: btoa(read('server.key')),
     });
-    await release.deploy({ existingSecrets: ['kubemq'] });
+    await release.deploy({ ...OPEN, existingSecrets: ['kubemq'] });
     await expectEveryProtocol('tls', { ...(await release.endpoint()), authority: read('ca.pem') });
+  });
+
+  it('keeps the logins of a Secret with secure.enabled=false', async () => {
+    const users = [{ name: 'own', password: 'a-long-enough-password', admin: true }];
+    await namespace.putSecret('logins', { AUTHENTICATION_USERS: JSON.stringify(users) });
+    await release.deploy({ ...OPEN, existingSecrets: ['logins'] });
+    await expect(release.polymq('queues', 'list')).rejects.toThrow(/token|login/);
+    await release.polymq('queues', 'list', '--token', 'own~a-long-enough-password');
   });
 
   it('lets `helm test` and `kubectl exec` in when it requires client certificates', async () => {

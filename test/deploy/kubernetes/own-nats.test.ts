@@ -5,12 +5,13 @@ import { parse } from 'yaml';
 import { codeOf } from '../../manual/blocks.js';
 import { Ledger } from './support/ledger.js';
 import { Namespace } from './support/namespace.js';
-import { previousChart, Release, SMALL } from './support/release.js';
+import { OPEN, previousChart, Release, SMALL } from './support/release.js';
 import { eventually, PROJECT, TARGET } from './support/target.js';
 
 const { natsChart, natsImage, previousImage } = TARGET;
 const VALUES = {
   ...parse(codeOf('docs/kubernetes.md', 'nats-0.nats-headless')[0]!),
+  ...OPEN,
   config: { log: { level: 'info' } },
 };
 

@@ -29,7 +29,7 @@ function statusOf(endpoint: Endpoint, path: string, auth?: string): Promise<numb
   });
 }
 
-describe('a cluster with secure.enabled', () => {
+describe('a cluster with the default values', () => {
   const namespace = new Namespace();
   const release = new Release(namespace);
   const secrets = () => Promise.all(SECRETS.map((name) => namespace.secret(name)));
@@ -37,7 +37,6 @@ describe('a cluster with secure.enabled', () => {
   it('has TLS and a login on every protocol, for its metrics and for NATS', async () => {
     await release.deploy({
       ...WITH_NATS,
-      secure: { enabled: true },
       listeners: { amqpManagement: { enabled: true } },
     });
     expect(await release.test()).toContain('Succeeded');
@@ -94,6 +93,17 @@ describe('a cluster with secure.enabled', () => {
     }
   });
 
+  it('gives the pods of that upgrade the rule that they never begin an empty cluster', async () => {
+    const printed = await namespace.kubectl([
+      'exec',
+      'service/polymq',
+      '--',
+      'printenv',
+      'NATS_REQUIRE_EXISTING',
+    ]);
+    expect(printed.trim()).toBe('true');
+  });
+
   it('does not replace an authority whose Secret is missing', async () => {
     const authority = await namespace.get('secret/polymq-ca');
     await namespace.kubectl(['delete', 'secret/polymq-ca']);
@@ -142,9 +152,9 @@ describe('a secured node from a tool that only renders the chart', () => {
 
   it('uses the supplied Secrets, and is the same each time', async () => {
     await namespace.putSecret('polymq-config', { 'polymq.yaml': USERS });
-    await namespace.apply(await render({ enabled: true }, '--show-only=templates/secrets.yaml'));
-    const manifests = await render({ enabled: true, generateSecrets: false });
-    expect(await render({ enabled: true, generateSecrets: false })).toBe(manifests);
+    await namespace.apply(await render({}, '--show-only=templates/secrets.yaml'));
+    const manifests = await render({ generateSecrets: false });
+    expect(await render({ generateSecrets: false })).toBe(manifests);
     await namespace.apply(manifests);
     await release.rolledOut();
     await expectEveryProtocol('rendered', await release.securedEndpoint());

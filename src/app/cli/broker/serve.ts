@@ -22,6 +22,8 @@ import { stopOnSignal } from '../terminal/stop-signals.js';
 import { warnBeforeStart } from './start-warnings.js';
 
 const ALIVE_MS = 60_000;
+const LOOPBACK_ONLY =
+  'Only this machine can connect, because the broker has no logins. For other machines, see docs/security.md';
 const COMMON_SETTINGS = ['host', 'api.port', 'store.path', 'log.level'];
 
 export function serveCommand(program: Command, terminal: Terminal): void {
@@ -68,6 +70,12 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
   crashOnBugs(log);
   for (const { message, fields } of warningsOf(loaded, terminal)) log.warn(message, fields);
   warnBeforeStart(config, log);
+  if (
+    config.authentication.enable === undefined &&
+    loaded.origins.get('host') === 'default' &&
+    config.host === 'localhost'
+  )
+    log.info(LOOPBACK_ONLY);
 
   // Loaded here, so that the other commands do not wait for the whole broker.
   const { createInstance } = await import('../../start.js');

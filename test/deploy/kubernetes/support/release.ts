@@ -11,6 +11,7 @@ import { CHART, eventually, imageValues, nodeAddress, PROJECT, run, TARGET, WAIT
 
 /** Small enough for two clusters on a node with two cores. */
 export const SMALL = { requests: { cpu: '100m', memory: '256Mi' } };
+export const OPEN = { secure: { enabled: false } };
 export const WITH_NATS = {
   mode: 'cluster',
   cluster: { nats: { resources: SMALL, ...(TARGET.natsImage !== undefined && { image: TARGET.natsImage }) } },
@@ -153,7 +154,7 @@ export class Release {
     return { ...(await this.endpointOf([name])), ...{ isPinned: true } };
   }
 
-  /** Like `endpoint`, with the authority and the administrator of `secure.enabled`. */
+  /** Like `endpoint`, with the authority and the administrator that the chart has generated. */
   async securedEndpoint(): Promise<Endpoint> {
     const { password = '' } = await this.namespace.secret(`${this.name}-admin`);
     return {
