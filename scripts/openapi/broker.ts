@@ -32,7 +32,8 @@ export const BROKER: Topic = {
     'GET /metrics': {
       id: 'getMetrics',
       summary: "Scrape this node's metrics",
-      access: 'public',
+      description:
+        'It needs the right to read `polymq.metrics`. With `AUTHENTICATION_METRICS=false`, it needs no login.',
       responses: { 200: ["Prometheus's text format.", { type: 'string' }, 'text/plain'] },
     },
     'GET /api/v1/openapi.json': {

@@ -62,8 +62,9 @@ describe('without logins', () => {
     await expect(read({ POLYMQ_HOST: '0.0.0.0', ...environment }, file)).rejects.toThrow(THREE_WAYS_OUT);
   });
 
-  it.each(['', '\n  \n'])('the empty file %j stops the start', async (text) => {
+  it.each(['', '\n  \n'])('the empty file %j stops the start, except in `dev`', async (text) => {
     await expect(read({}, text)).rejects.toThrow(/polymq\.yaml is empty/);
+    expect((await read({ POLYMQ_PROFILE: 'dev' }, text)).config.profile).toBe('dev');
   });
 
   it('a command that opens no port runs with any host', async () => {

@@ -22,9 +22,9 @@ const pubSub = (yaml: string): string => `connectors:\n  pubSub:\n    ${yaml}\n`
 
 describe('a configuration file', () => {
   it.each<[string, string | Buffer, string]>([
-    ['no content', '', '{}'],
+    ['only a comment', '# To do\n', '{}'],
     ['empty groups', 'connectors:\n  aws:\nstore:\n', '{}'],
-    ['UTF-16', Buffer.from('\ufeffhost: here\r\n', 'utf16le'), 'host: here'],
+    ['UTF-16', Buffer.from('\ufeffhost: 127.0.0.2\r\n', 'utf16le'), 'host: 127.0.0.2'],
     ['Windows-1252', Buffer.from('store: { path: \x80\xfc }', 'latin1'), 'store: { path: €ü }'],
     [
       'choices in any case',
@@ -151,7 +151,7 @@ describe('a configuration file', () => {
 
 describe('environment variables', () => {
   it('take choices in any case and plain names, and ignore Kubernetes service links', async () => {
-    const { config } = await read('', {
+    const { config } = await read('{}', {
       LOG_LEVEL: 'DEBUG\r',
       CONNECTORS_AWS_QUEUES: 'a, b',
       API_PORT: 'tcp://10.0.0.1:80',

@@ -62,8 +62,11 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
   const flags = new Map([...(choice?.switches ?? []), ...input.flags]);
   const sources: Source[] = [flagSource(flags, input.shorthands), environmentSource(environment)];
   if (isPrivate) sources.unshift(valuesSource('flag', new Map(Object.entries(PRIVATE_SETTINGS))));
+  let emptyFileProblem: string | undefined;
   if (file !== undefined && file !== '') {
-    const text = readConfigFile(input.file === undefined ? 'POLYMQ_CONFIG' : '--config', file);
+    const name = input.file === undefined ? 'POLYMQ_CONFIG' : '--config';
+    const text = readConfigFile(name, file);
+    if (text.trim() === '') emptyFileProblem = emptyFile(name, file).message;
     const { yamlSource } = await import('../ops/config/yaml-source.js');
     sources.push(yamlSource(file, text, SETTINGS, input.environment));
   }
@@ -95,6 +98,9 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
       withImpliedDefaults([valuesSource('import', imported), ...sources, foreign.source], defaults),
     ),
   );
+  // A file that was cut off or never filled would start a broker without its guards, on another store.
+  if (emptyFileProblem !== undefined && loaded.config.authentication.enable !== false)
+    throw new ConfigError([emptyFileProblem]);
   const unsupported = checkUnsupportedVariables(environment, loaded.config, file);
   const unguarded = [...aliases.problems, ...unsupported.problems];
   if (unguarded.length > 0 && input.isOffline !== true) throw new ConfigError(unguarded);
@@ -194,10 +200,7 @@ function checked(loaded: Loaded<Config>, isOffline = false): Loaded<Config> {
 
 function readConfigFile(name: string, file: string): string {
   try {
-    const text = readTextFile(name, file);
-    // A file that was cut off or never filled would start a broker without its logins, on another store.
-    if (text.trim() === '') throw emptyFile(name, file);
-    return text;
+    return readTextFile(name, file);
   } catch (error) {
     throw error instanceof FileError ? new ConfigError([error.message]) : error;
   }

@@ -115,12 +115,12 @@ describe('reading the configuration', () => {
     const folder = temporaryFolder();
     try {
       const [one, two] = [join(folder.path, 'one.yaml'), join(folder.path, 'two.yaml')];
-      writeFileSync(one, 'host: one\n');
-      writeFileSync(two, 'host: two\n');
+      writeFileSync(one, 'host: 127.0.0.1\n');
+      writeFileSync(two, 'host: 127.0.0.2\n');
       const hostOf = async (file?: string): Promise<string> =>
         (await readConfig({ ...none, environment: { POLYMQ_CONFIG: one }, file })).config.host;
-      expect(await hostOf()).toBe('one');
-      expect(await hostOf(two)).toBe('two');
+      expect(await hostOf()).toBe('127.0.0.1');
+      expect(await hostOf(two)).toBe('127.0.0.2');
     } finally {
       folder.remove();
     }

@@ -47,7 +47,13 @@ describe("the table of KubeMQ's variables", () => {
     const names = ROWS.flatMap((row) => (row.kind === 'unsupported' && !row.isSilent ? row.names : []));
     const environment = Object.fromEntries(names.map((name) => [name.replaceAll('*', 'X'), 'hunter2']));
     const tls = { SECURITY_CERT_FILENAME: 'a', SECURITY_KEY_FILENAME: 'b', SECURITY_CA_FILENAME: 'c' };
-    const { warnings } = await read({ ...environment, ...USERS, ...ADDRESSES, ...tls });
+    const { warnings } = await read({
+      ...environment,
+      ...USERS,
+      ...ADDRESSES,
+      ...tls,
+      AUTHORIZATION_POLICY_DATA: '[]',
+    });
     expect(warnings.map((line) => line.split(' ')[2])).toEqual(Object.keys(environment));
     expect(warnings.join()).not.toContain('hunter2');
     expect(unknownVariables(environment)).toEqual([]);
@@ -150,7 +156,8 @@ describe('a variable that guards a port in KubeMQ', () => {
     ['API_AUTH_ENABLE', 'true'],
     ['API_AUTH_ENABLE', 'true', { POLYMQ_PROFILE: 'dev', POLYMQ_HOST: '0.0.0.0' }],
     ['API_ENABLE', 'false'],
-    ['API_BIND_ADDRESS', '127.0.0.1'],
+    ['API_BIND_ADDRESS', '127.0.0.1', USERS],
+    ['AUTHORIZATION_URL', 'https://rules.invalid'],
     ['CONFIG', btoa('authentication:\n  enable: true\n')],
     ['CONFIG', btoa('[[Connectors.Kafka.Credentials]]\n')],
     ['CONFIG', 'not-mounted.toml'],

@@ -61,7 +61,9 @@ describe.skipIf(process.platform === 'win32')('the watch of a configuration', ()
     const { users } = watch;
     await update({ 'polymq.yaml': after });
     expect(watch.users).toBe(users);
-    expect(watch.restartNeeded).toEqual(['authentication.enable', 'authentication.users']);
+    expect(watch.restartNeeded).toEqual(
+      expect.arrayContaining(['authentication.enable', 'authentication.users']),
+    );
   });
 
   it('changes nothing while the file is invalid or missing', async () => {

@@ -44,6 +44,7 @@ describe('a port that cannot be opened', () => {
   ])('explains %j', (fields, message) => {
     const config = configFrom({
       host: 'here',
+      authentication: { enable: false },
       security: { certData: 'c', keyData: 'k' },
       connectors: { amqp: { enable: true, tlsPort: 443 } },
     });

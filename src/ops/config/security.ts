@@ -93,8 +93,8 @@ export const authenticationSettings = v.object({
     v.pipe(
       v.optional(v.boolean()),
       v.description(
-        'Require a login on every port: as a user, with a token (JWT) or with a client certificate. Users, a token key or an identity ' +
-          'provider turn it on. Set it to `false` to let other machines in without a login.',
+        'Require a login on every port: as a user, with a token (JWT) or with a client certificate. If it is not set, users, a token key or ' +
+          'an identity provider turn it on. Set it to `false` to let other machines in without a login.',
       ),
     ),
     false,

@@ -63,8 +63,7 @@ export interface AmqpServer {
 export async function startAmqpServer(options: AmqpServerOptions = {}): Promise<AmqpServer> {
   const logged: string[] = [];
   const note = (message: string, fields?: Readonly<Record<string, unknown>>): void => {
-    if (fields?.['strictPoint'] === undefined && !message.startsWith('Some ports ask for a login'))
-      logged.push(`${message} ${inspect(fields)}`);
+    if (fields?.['strictPoint'] === undefined) logged.push(`${message} ${inspect(fields)}`);
   };
   // A cluster rightly warns that the tests' NATS servers are unfit for production.
   const errors = watchedLog({ error: note });

@@ -34,7 +34,6 @@ const allPorts = async () => ({
 });
 /** Every name but `idle` has all rights, so only the login can stop a stranger. */
 const RULES = {
-  AUTHORIZATION_ENABLE: 'true',
   AUTHORIZATION_POLICY_DATA: JSON.stringify([
     {
       ClientID: '[^i].*',
@@ -216,7 +215,7 @@ const WAYS: readonly Way[] = [
     async start() {
       const { issuer, sign } = await mockProvider();
       const variables = {
-        AUTHORIZATION_ENABLE: 'false',
+        AUTHORIZATION_POLICY_DATA: '',
         AUTHENTICATION_USERS: JSON.stringify([{ name: 'group:root', admin: true }, { name: 'idle' }]),
         AUTHENTICATION_OIDC_ISSUER: issuer,
         AUTHENTICATION_OIDC_GROUPS_CLAIM: 'groups',
@@ -242,7 +241,7 @@ const WAYS: readonly Way[] = [
       CONNECTORS_AMQP_USERS: LIST,
       CONNECTORS_KAFKA_USERS: LIST,
       CONNECTORS_MQTT_USERS: LIST,
-      AUTHORIZATION_ENABLE: 'false',
+      AUTHORIZATION_POLICY_DATA: '',
       AUTHENTICATION_ENABLE: 'true',
       AUTHENTICATION_USERS: '[{ "name": "idle" }]',
     }),
@@ -277,13 +276,6 @@ describe('every listener and dialect', { timeout: 120_000 }, () => {
     const status = await fetch(broker.url('api', '/api/v1/security'));
     expect(await status.json()).toMatchObject({ openPorts: open.map((listener) => ({ listener })) });
   });
-});
-
-it('names the open ports at the start', async () => {
-  const { logged, running } = await startDev({ CONNECTORS_AWS_CREDENTIALS: LIST });
-  expect(logged.find((line) => line.startsWith('Some ports'))).toContain(
-    `${running.address('mqtt').port} (mqtt)`,
-  );
 });
 
 it('`polymq secure` writes nothing if one of its files exists', async () => {

@@ -24,7 +24,8 @@ function writeArchive(archive: string): void {
   // The mirror that this machine's apt uses; on another system, debootstrap's default.
   const targets = outputOf('apt-get', ['indextargets', '--format', '$(REPO_URI)', 'Label: Debian']);
   const mirror = targets.split('\n').filter((url) => url.startsWith('http:'));
-  run('debootstrap', ['--variant=minbase', SUITE, root, ...mirror.slice(0, 1)], {
+  // Node.js needs libatomic.
+  run('debootstrap', ['--variant=minbase', '--include=libatomic1', SUITE, root, ...mirror.slice(0, 1)], {
     stdio: ['ignore', 'ignore', 'inherit'],
   });
   run('chroot', [root, 'useradd', '--uid', '1000', '--user-group', '--create-home', 'node']);

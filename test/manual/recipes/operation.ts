@@ -196,9 +196,6 @@ export const OPERATION: Recipes = {
     setUp: `${SECURED}\npolymq users add billing`,
     blocks: { deliveries: { prints: '"deliveries":[]' } },
   },
-  'docs/reference/kafka-acls.md': {
-    blocks: { superUsers: { warns: 'Some ports ask for a login, but these do not' } },
-  },
   'docs/identity-providers.md': {
     // The provider does not answer, which the page allows for.
     setUp: 'polymq secure etc\n. etc/admin.env',

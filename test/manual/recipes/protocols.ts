@@ -72,7 +72,6 @@ export const PROTOCOLS: Recipes = {
   },
   'docs/reference/service-bus.md': {
     setUp: 'export ADMIN_KEY=admin-key SHOP_KEY=shop-key',
-    blocks: { ADMIN_KEY: { warns: 'Some ports ask for a login' } },
   },
   'docs/protocols/service-bus-clients.md': {
     blocks: {

@@ -93,7 +93,6 @@ export const START: Recipes = {
   'docs/configuration.md': {
     setUp: 'cp "$FIXTURES/shop.yaml" polymq.yaml\nexport SHOP_SECRET=secret',
     blocks: {
-      SHOP_SECRET: { warns: 'Some ports ask for a login' },
       // An earlier block has started a broker without TLS and logins.
       '--against-broker': { replace: { 'https://mq-1:8080 --token "$TOKEN"': 'http://127.0.0.1:8080' } },
     },

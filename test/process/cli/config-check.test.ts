@@ -94,7 +94,6 @@ const shovel = { component: 'shovel', vhost: '/', name: 'half', value: { 'src-ur
 const WARNED: readonly (readonly [text: string, values: Values])[] = [
   ['half', { 'connectors.amqp.inlineDefinitions': [{ parameters: [shovel] }] }],
   ["Kafka's internal topics", { 'connectors.kafka.topics': ['__consumer_offsets'] }],
-  ['Some ports ask for a login', { 'connectors.amqp.users': [{ name: 'ann', password: 'long-enough' }] }],
   ['MQTT refuses all publishes', { 'connectors.mqtt.exchange': 'missing' }],
   ['No spans are exported', { 'otel.exporterOtlpEndpoint': 'collector' }],
   ['CONNECTORS_AWS_WEBHOOK_ALLOW', { 'connectors.aws.webhookAllow': '*' }],
@@ -149,12 +148,14 @@ describe('polymq config', () => {
     expect(await expectAgreement(quick({ ...PLAIN, ...values }))).toContain(text);
   });
 
-  it('warns of a broker that is open to the network, or has no protocol', async () => {
-    const { code, error } = await check({ host: '0.0.0.0', 'grpc.enable': false, 'rest.enable': false });
-    expect([code, error]).toEqual([
-      0,
-      expect.stringMatching(/without authentication[^]*No connector is enabled/),
-    ]);
+  it('refuses a broker that would be open to the network', async () => {
+    const { code, error } = await check({ host: '0.0.0.0' });
+    expect([code, error]).toEqual([2, expect.stringContaining('without a login on every port')]);
+  });
+
+  it('warns of a broker that has no protocol', async () => {
+    const { code, error } = await check({ 'grpc.enable': false, 'rest.enable': false });
+    expect([code, error]).toEqual([0, expect.stringContaining('No connector is enabled')]);
   });
 
   it('names every declaration that fails, and still prints the settings', async () => {

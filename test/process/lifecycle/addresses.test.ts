@@ -24,7 +24,9 @@ async function answers(host: string, port: number): Promise<boolean> {
 /** Depending on their system and language, clients resolve `localhost` to 127.0.0.1 or to ::1. */
 describe('every listener', () => {
   it.skipIf(!hasIpv6)('is reachable over IPv4 and IPv6 when it binds to `::`', async () => {
-    const server = await startServer({ config: { ...MEMORY, host: '::' } });
+    const server = await startServer({
+      config: { ...MEMORY, host: '::', authentication: { enable: false } },
+    });
     for (const { name, port } of server.addresses) {
       for (const host of ['127.0.0.1', '::1', 'localhost']) {
         expect([name, host, await answers(host, port)]).toEqual([name, host, true]);

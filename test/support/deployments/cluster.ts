@@ -86,6 +86,7 @@ export class Cluster extends NatsDeployment {
     const host = this.#address(name);
     const node = new BrokerNode(name, host, serveCommand(program), {
       POLYMQ_HOST: host,
+      AUTHENTICATION_ENABLE: 'false',
       CONNECTORS_KAFKA_ADVERTISED_HOST: host,
       ...Object.fromEntries(LISTENERS.map(({ variable, port }) => [variable, String(port)])),
       ...this.#store,

@@ -22,6 +22,9 @@ const KUBEMQ_DEFAULTS: ReadonlyMap<string, unknown> = new Map<string, unknown>([
 const GUARDING_NAME =
   /^(AUTHENTICATION|AUTHORIZATION|SECURITY)_(?!AUTO_RELOAD)|^CONNECTORS.*(TLS(?!_PORT)|AUTH|SASL|CREDENTIAL|PASSWORD)/;
 
+/** The result may run in a container, which listens on all addresses. */
+const IN_A_CONTAINER = valuesSource('default', new Map([['host', '0.0.0.0']]));
+
 export interface Conversion {
   /** By setting key. */
   readonly settings: ReadonlyMap<string, unknown>;
@@ -50,7 +53,10 @@ export function convertVariables(all: readonly Variable[]): Conversion {
             isOpen: GUARDING_NAME.test(name) || /_(ENABLE|ORIGINS)$/.test(name),
           },
     ),
-    ...leftOutOf(variables, loadConfig(settingsSchema, withImpliedDefaults(sources, [])).config),
+    ...leftOutOf(
+      variables,
+      loadConfig(settingsSchema, withImpliedDefaults(sources, [IN_A_CONTAINER])).config,
+    ),
   ];
   const unguarded = leftOut.filter(({ isOpen }) => isOpen);
   if (unguarded.length > 0)
