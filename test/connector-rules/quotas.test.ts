@@ -26,6 +26,7 @@ const clock = new StoppableClock();
 const broker = useBroker(
   {
     ...authentication([free, burst, returning, ...slow, ...single]),
+    AUTHENTICATION_METRICS: 'false',
     QUOTAS_USERS: JSON.stringify([
       { name: 'burst', messagesPerSecond: 500 },
       ...[returning, ...slow].map(({ user }) => ({ name: user, bytesPerSecond: 10_000 })),

@@ -44,5 +44,5 @@ it('keeps every export, setting, default, command, flag, strict point, route, JS
   const load: Load = (path) => import(/* @vite-ignore */ `../../src/${path}.js`);
   const now = await surface(load, (listener) => broker.address(listener).port);
   const released = RELEASES.flatMap((release) => readGolden(`${release}/surface`));
-  expect(missingFrom(now, released)).toEqual(CHANGED_ON_PURPOSE);
+  expect(new Set(missingFrom(now, released))).toEqual(new Set(CHANGED_ON_PURPOSE));
 });

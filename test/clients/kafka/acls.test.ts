@@ -30,7 +30,7 @@ const OPERATIONS = { all: 2, read: 3, write: 4, delete: 6 };
 const CLUSTER = { resourceType: 4, resourceName: 'kafka-cluster' };
 const everything = { read: ['kafka.*'], write: ['kafka.*', 'mqtt.#'], manage: ['kafka.*'] };
 const authentication = {
-  enable: true,
+  metrics: false,
   users: [
     { name: 'root', password, admin: true },
     { name: 'team', password, ...everything },

@@ -13,9 +13,9 @@ describe('the admin API', () => {
     return fetch(`http://127.0.0.1:${server().running.address('api').port}${path}`, { ...init, headers });
   };
 
-  it('shows health and figures to everybody, and the rest to who has a token', async () => {
-    for (const path of ['/health', '/ready', '/metrics']) expect((await ask(path)).status).toBe(200);
-    expect((await ask('/api/v1/queues')).status).toBe(401);
+  it('shows its health to everybody, and the rest to who has a token', async () => {
+    for (const path of ['/health', '/ready']) expect((await ask(path)).status).toBe(200);
+    for (const path of ['/metrics', '/api/v1/queues']) expect((await ask(path)).status).toBe(401);
     expect((await ask('/api/v1/queues', server().tokens.root)).status).toBe(200);
   });
 
@@ -62,7 +62,7 @@ describe('the admin API', () => {
 
   it('counts what was refused', async () => {
     const figure = async (series: string): Promise<number> => {
-      const text = await (await ask('/metrics')).text();
+      const text = await (await ask('/metrics', server().tokens.root)).text();
       const line = text.split('\n').find((one) => one.startsWith(`polymq_${series} `));
       return Number(line?.split(' ').at(-1));
     };
