@@ -41,13 +41,14 @@ export function faultTargetsAt(
   { endpoints = [] }: ResourceRouting,
   { description, view }: { readonly description: KindDescription; readonly view: ProtocolView },
 ): readonly FaultTarget[] {
-  const { edge, sources = ['clients'], onlyPushes } = description;
+  const { edge, sources = ['clients'], onlyPushes, isPolled } = description;
   if (edge !== undefined || role === 'reader') return [];
   const sends = sources.includes('clients') ? SENDS : [];
   if (usesLog && !view.hasTopics) {
     if (view.readers !== undefined) return ALL_TARGETS;
-    // The readers of other logs subscribe, and settle nothing with the broker.
-    return sources.length === 0 ? ['only the broker'] : [...sends, 'receive'];
+    if (sources.length === 0) return ['only the broker'];
+    // The readers of other logs settle nothing with the broker.
+    return isPolled === true ? [...sends, 'receive', 'answered receive'] : [...sends, 'receive'];
   }
   if (role !== 'queue')
     return [

@@ -180,6 +180,7 @@ describe("a consumer on a session's broker", () => {
     await client.ask('DROP a');
     await expect.poll(() => reasons).toHaveLength(1);
     expect(consume).toThrow();
+    await client.ask('MAKE a');
     await add({ kind: 'disconnect' });
     expect([await applied(), reasons.length]).toEqual([0, 1]);
   });

@@ -37,6 +37,7 @@ export function scrollCollection(registry: RegistryView): ResourceCollection {
       protocolName: 'Lines',
       type: 'Lines scroll',
       role: 'topic',
+      isPolled: true,
       linksTo: [],
       fields: [field('name', 'text', 'One word.', KEY_FIELD)],
     },

@@ -18,6 +18,8 @@ export interface KindDescription {
   readonly sources?: readonly ('clients' | 'subscriptions' | 'schedules')[];
   /** Of a queue whose clients cannot ask for messages, so that no answer to a receive can be late or lost. */
   readonly onlyPushes?: true;
+  /** Of a log whose clients ask for its events instead of subscribing, so that an answer can be late or lost. */
+  readonly isPolled?: true;
   /** The broker delivers to its targets through a queue that has its channel's name, except straight to other queues. */
   readonly deliversToTargets?: true;
   /** Its resources are parts of others, whose stats count their messages. */
