@@ -22,6 +22,7 @@ import { RoutesSample } from './samples/routes.js';
 import { SchemasSample } from './samples/schemas.js';
 import { ServiceBusSample } from './samples/service-bus.js';
 import { ShareGroupSample } from './samples/share-group.js';
+import { SharedUsersSample } from './samples/shared-users.js';
 import { SpreadQueuesSample } from './samples/spread-queues.js';
 import { StandardJsonSample } from './samples/standard-json.js';
 import { StoredAccessSample } from './samples/stored-access.js';
@@ -130,6 +131,7 @@ export const STORES: readonly ReleasedStore[] = [
     isolatesUsers: true,
     clusterFormat: 16,
   },
+  { name: 'e0fc84b6/shared-users', samples: () => [new SharedUsersSample()], hasBackup: true, hasUsers: true },
   {
     name: 'e0fc84b6/groups',
     samples: () => [...groups(), new ModulusHashSample()],
