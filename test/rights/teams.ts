@@ -130,9 +130,9 @@ export async function startSharedBroker(): Promise<SharedBroker> {
   const running = await startServer({
     alone: true,
     config: {
-      store: { engine: 'memory' },
-      authentication: { enable: true, metrics: true, users: USERS },
-      authorization: { enable: true, isolateUsers: true, filePath, autoReload: 0 },
+      store: { sync: 'interval' },
+      authentication: { users: USERS },
+      authorization: { filePath, autoReload: 0 },
       trace: { enable: true, content: true },
       functions: [{ name: 'f', url: hookUrl }],
       testApi: { enable: true },

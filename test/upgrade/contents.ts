@@ -131,7 +131,12 @@ export const STORES: readonly ReleasedStore[] = [
     isolatesUsers: true,
     clusterFormat: 16,
   },
-  { name: 'e0fc84b6/shared-users', samples: () => [new SharedUsersSample()], hasBackup: true, hasUsers: true },
+  {
+    name: 'e0fc84b6/shared-users',
+    samples: () => [new SharedUsersSample()],
+    hasBackup: true,
+    hasUsers: true,
+  },
   {
     name: 'e0fc84b6/groups',
     samples: () => [...groups(), new ModulusHashSample()],
@@ -188,6 +193,7 @@ export function releasedStoreOptions(store: ReleasedStore): StartOptions {
         stomp: { ...on, tlsPort: 0, webSocketPort: 0 },
         kafka: { ...on, tlsPort: 0, schemaRegistryPort: 0, groupInitialRebalanceDelayMs: 0 },
         serviceBus: on,
+        amqp10: { enable: store.hasUsers === true },
         mqtt: { ...on, tlsPort: 0, wsPort: 0 },
       },
     },

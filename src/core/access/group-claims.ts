@@ -1,7 +1,7 @@
 /**
  * Keeps users' groups apart in a store that clients have used without isolation. Such a store does not say who has shared a group, and
  * giving each user a group of its own would deliver every message to each of them. So a group keeps its name there, and belongs to the
- * first user who joins it. See ADR-0108.
+ * first user who joins it. See ADR-0111.
  */
 import { createHash } from 'node:crypto';
 import type { Broker } from '../broker-api.js';
@@ -11,7 +11,7 @@ import type { GroupRequest } from './groups.js';
 import { nameOf } from './principal.js';
 import { ISOLATION_KIND } from './resource.js';
 
-const CLAIM_KIND = 'polymq.group-claim';
+export const CLAIM_KIND = 'polymq.group-claim';
 const OWN_GROUPS_KEY = 'own-groups';
 
 /** A further claim replaces the oldest claim of the user who has the most, so that nobody can push out those of the others. */

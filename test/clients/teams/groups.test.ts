@@ -13,7 +13,7 @@ const TEAMS = ['shop', 'payroll'];
 const BODIES = ['a', 'b', 'c', 'd'];
 const MESSAGES = { messages: BODIES.map((body) => ({ body })) };
 
-async function start(isolateUsers: boolean): Promise<void> {
+async function start(isolateUsers?: false): Promise<void> {
   const read = ['news*', 'mqtt.news/#', 'polymq.group.common'];
   const teams = TEAMS.map((name) => ({ name, password: `${name}-secret`, read }));
   running = await startServer({
@@ -26,7 +26,7 @@ async function start(isolateUsers: boolean): Promise<void> {
   });
 }
 
-async function restart(isolateUsers: boolean): Promise<void> {
+async function restart(isolateUsers?: false): Promise<void> {
   await running.stop();
   await start(isolateUsers);
 }
@@ -59,7 +59,7 @@ async function sharesOf(topic: string): Promise<string[]> {
   return resources.map(({ id }) => id).filter((id) => id.endsWith(topic));
 }
 
-beforeAll(() => start(true));
+beforeAll(() => start());
 afterAll(async () => {
   await running.stop();
   folder.remove();
@@ -75,7 +75,7 @@ describe('the groups of isolated users', { timeout: 120_000 }, () => {
     }
     expect(await sharesOf('news/own')).toEqual(['workers~payroll/news/own', 'workers~shop/news/own']);
     expect(featuresInUse(running.broker.registry)).toContain('own-groups');
-    await restart(true);
+    await restart();
     const members = await connect();
     const { client: sender } = await device('root', 'sender');
     for (const body of BODIES) await sender.publishAsync('news/own', body, { qos: 1 });
@@ -126,7 +126,7 @@ describe('the groups of isolated users', { timeout: 120_000 }, () => {
     await root.api('POST resources/native-log', { name: 'news-log' });
     await root.api('POST logs/news-log/events', MESSAGES);
     expect(await read('payroll')).toEqual([1, 2, 3, 4]);
-    await restart(true);
+    await restart();
     await root.api('POST logs/news-log/events', MESSAGES);
     for (const user of TEAMS) expect(await read(user)).toEqual([5, 6, 7, 8]);
   });
