@@ -64,9 +64,11 @@ export class AdminApi {
 
   /** Receives messages and acknowledges them. */
   async consume(channel: string, max = 1): Promise<void> {
-    const { messages } = (await this.call('POST', `queues/${channel}/receive`, { max })) as {
-      messages: { receipt: string }[];
-    };
+    const { messages } = await this.call<{ messages: { receipt: string }[] }>(
+      'POST',
+      `queues/${channel}/receive`,
+      { max },
+    );
     const receipts = messages.map(({ receipt }) => receipt);
     if (receipts.length > 0) await this.call('POST', `queues/${channel}/settle`, { action: 'ack', receipts });
   }

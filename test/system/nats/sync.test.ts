@@ -102,7 +102,9 @@ describe.skipIf(natsMissing !== undefined || oldNatsServer() === undefined)('NAT
       const main = join(release!, 'dist/app/main.js');
       const environment = environmentOf(old);
       const node = await spawnBroker({ folder: '', environment, main, nodeFlags: UNOPTIMIZED });
-      onTestFinished(async () => void (await node.kill()));
+      onTestFinished(async () => {
+        await node.kill();
+      });
       const send = () =>
         fetch(`http://127.0.0.1:${node.port('api')}/api/v1/queues/jobs/messages`, {
           method: 'POST',
