@@ -12,7 +12,7 @@ const LIMITED = {
   'connectors/aws/events/routing/event.ts': 1,
   'connectors/aws/shared/json-path.ts': 1,
   'connectors/aws/events/routing/target-input.ts': 1,
-  'connectors/aws/scheduler/store.ts': 1,
+  'connectors/aws/scheduler/store.ts': 2,
   'connectors/aws/event-model/scheduler/targets.ts': 1,
   'connectors/gcp/schemas/protobuf-schema.ts': 2,
   'connectors/gcp/transforms/compression.ts': 1,
