@@ -76,7 +76,8 @@ describe.each(EACH_DRIVER)('Guarded: %s', (_, driver) => {
       await refused(login, (one) => one.send(name, 'forbidden', 'red'));
       if (login === stranger || driver.hasOpenTopics === undefined)
         await refused(login, (one) => one.create(other));
-      await refused(login, (one) => one.remove(name));
+      if (driver.removesOwnOnly !== undefined) await attempt(login, (one) => one.remove(name));
+      else await refused(login, (one) => one.remove(name));
     }
     for (const login of [writer, stranger]) await refused(login, (one) => one.receive(name));
     expect(depthOf(broker(), driver.channelOf(other))).toBeUndefined();

@@ -97,7 +97,8 @@ describe.each(EACH_DRIVER)('The right to manage: %s', (_, driver) => {
     const audit = watchAudit();
     await attempt(sender, (one) => one.send(name, 'kept', 'red'));
     for (const login of [sender, worker])
-      await expect(attempt(login, (one) => one.remove(name))).rejects.toThrow(driver.errors.forbidden);
+      if (driver.removesOwnOnly !== undefined) await attempt(login, (one) => one.remove(name));
+      else await expect(attempt(login, (one) => one.remove(name))).rejects.toThrow(driver.errors.forbidden);
     expect(await attempt(reader, (one) => takeAll(one, name, 1))).toEqual(['kept red']);
     await client.remove(name);
     // An MQTT session belongs to the user who has opened it, whatever the rules say.

@@ -90,7 +90,7 @@ describe('tokens', { timeout: 120_000 }, () => {
   it.each([
     [{ oidc: { issuer: 'http://127.0.0.1:1' }, jwtAudience: '' }, 'tokens for other services'],
     [{ oidc: { issuer: 'ftp://127.0.0.1' } }, 'must be an https:// URL'],
-    [{ enable: false, users: [{ name: 'a' }] }, 'every port would stay open'],
+    [{ enable: false, users: [{ name: 'a' }] }, 'would leave every port open'],
   ])('cannot be configured as %j', async (settings, error) => {
     await expect(start(settings)).rejects.toThrow(error);
   });

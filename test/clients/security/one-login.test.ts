@@ -204,7 +204,8 @@ const WAYS: readonly Way[] = [
       const provider = await startProvider();
       return withTokens(
         { AUTHENTICATION_OIDC_ISSUER: provider.issuer, AUTHENTICATION_JWT_AUDIENCE: AUDIENCE },
-        (name) => provider.tokenOf(name),
+        // The names in the lists of signing keys are closed to a provider.
+        (name) => provider.tokenOf(`${name}-service`),
       );
     },
   },
@@ -216,7 +217,11 @@ const WAYS: readonly Way[] = [
       const { issuer, sign } = await mockProvider();
       const variables = {
         AUTHORIZATION_POLICY_DATA: '',
-        AUTHENTICATION_USERS: JSON.stringify([{ name: 'group:root', admin: true }, { name: 'idle' }]),
+        AUTHENTICATION_USERS: JSON.stringify([
+          { name: 'group:root', admin: true },
+          { name: 'root', admin: true },
+          { name: 'idle' },
+        ]),
         AUTHENTICATION_OIDC_ISSUER: issuer,
         AUTHENTICATION_OIDC_GROUPS_CLAIM: 'groups',
         AUTHENTICATION_JWT_AUDIENCE: 'polymq',
@@ -243,7 +248,8 @@ const WAYS: readonly Way[] = [
       CONNECTORS_MQTT_USERS: LIST,
       AUTHORIZATION_POLICY_DATA: '',
       AUTHENTICATION_ENABLE: 'true',
-      AUTHENTICATION_USERS: '[{ "name": "idle" }]',
+      // `idle` is only listed, which gives it no right.
+      AUTHENTICATION_USERS: '[{ "name": "root", "admin": true }]',
     }),
   },
   { name: '`polymq secure` and `polymq users add`', guards: /./, start: secured },

@@ -254,7 +254,12 @@ describe('users', { timeout: 120_000 }, () => {
     const running = await start({
       connectors: ['mqtt'],
       alone: true,
-      config: { authentication, connectors: { mqtt: { maxSessions: 1 } } },
+      // Isolated users have separate client ids anyway.
+      config: {
+        authentication,
+        authorization: { isolateUsers: false },
+        connectors: { mqtt: { maxSessions: 1 } },
+      },
     });
     const idle = await issue(running, 'add idle --write sqs.*');
     await expect(

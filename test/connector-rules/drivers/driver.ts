@@ -22,6 +22,8 @@ export interface Driver extends Readonly<ReturnType<typeof using>> {
   readonly createsOnSend?: Exception;
   /** Present if a topic needs no creation and selects messages by its name alone, and `create` needs only the right to read it. */
   readonly hasOpenTopics?: Exception;
+  /** Present if `remove` with the name of another user's queue succeeds, and leaves that queue alone. */
+  readonly removesOwnOnly?: Exception;
   /** Present if a send to a name that does not exist is refused before the broker has the message. */
   readonly refusesBeforeSend?: Exception;
   /** Present if the protocol's queue must be the real one. Creating it under an alias then fails with an error that says so. */

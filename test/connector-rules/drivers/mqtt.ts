@@ -10,6 +10,7 @@ export const mqttDriver: Driver = {
   kind: 'mqtt-shared-subscription',
   type: 'MQTT shared subscription',
   entryOf: (name) => `mqtt.${name}`,
+  removesOwnOnly: { exception: 'A clean start ends a session, and each user has its own client ids.' },
   hasOpenTopics: { exception: 'Every topic exists, and whoever may read one may subscribe to it.' },
   declare: (name) => ({ connectors: { mqtt: { sharedSubscriptions: [{ name, filter: name }] } } }),
   errors: {

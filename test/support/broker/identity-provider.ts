@@ -14,7 +14,7 @@ export function newSigningKey(): object {
   return { ...privateKey.export({ format: 'jwk' }), kid: randomUUID() };
 }
 
-/** A real OpenID Connect provider on loopback, for the length of the test. Its services are `root` and `idle`, and its login page accepts anyone. */
+/** A real OpenID Connect provider on loopback, for the length of the test. Its services are `root` and `idle`, also with the ending `-service`, and its login page accepts anyone. */
 export async function startProvider() {
   let serve: RequestListener;
   const server = createServer((request, response) =>
@@ -35,7 +35,7 @@ export async function startProvider() {
         cookies: { keys: ['test'] },
         clientDefaults: { id_token_signed_response_alg: 'ES256' },
         clients: [
-          ...['root', 'idle'].map((client_id) => ({ ...service, client_id })),
+          ...['root', 'idle', 'root-service', 'idle-service'].map((client_id) => ({ ...service, client_id })),
           { client_id: 'console', client_secret: 'a secret: 100%', redirect_uris: [`${consoleUrl}/`] },
         ],
         features: {
