@@ -25,6 +25,6 @@ function requireVersion(server: string, version: string): void {
   throw new BrokerError(
     'precondition',
     `Cannot use NATS: the server ${server} has version ${version}, and versions before 2.12 can damage a replica. ` +
-      'Use NATS 2.12 or later. To move a cluster, run `polymq store export` on the old servers and `polymq store import` on the new ones',
+      'Use NATS 2.12 or later, with "sync_interval: always". To move a cluster, run `polymq store export` on the old servers and `polymq store import` on the new ones',
   );
 }
