@@ -245,6 +245,7 @@ it.each<[Variables, string, string]>([
     'rabbitmq',
   ],
   [{ CONNECTORS_MQTT_ENABLE: 'true', CONNECTORS_AMQP10_ENABLE: 'true' }, 'standard', 'rabbitmq'],
+  [{ CONNECTORS_REST_ENABLE: 'false', POLYMQ_PROFILE: 'dev' }, 'standard', 'rabbitmq'],
 ])(
   "with %j, MQTT's addresses are %s, and those of AMQP 1.0 %s",
   async (environment, mapping, defaultDialect) => {

@@ -28,7 +28,7 @@ export const amqp10ConfigSchema = v.object({
   defaultDialect: choiceSetting(
     ['rabbitmq', 'kubemq', 'service-bus'],
     'rabbitmq',
-    "The dialect of AMQP 1.0 on `CONNECTORS_AMQP_PORT` that checks logins and gets the addresses which several could mean, such as bare names. The default is `kubemq` if `CONNECTORS_AMQP10_ENABLE` is on and one of KubeMQ's own variables is set, such as `CONNECTORS_GRPC_ENABLE`.",
+    "The dialect of AMQP 1.0 on `CONNECTORS_AMQP_PORT` that checks logins and gets the addresses which several could mean, such as bare names. The default is `kubemq` if [KubeMQ's variables](migrate/kubemq.md#enable-the-connectors) have enabled AMQP 1.0.",
   ),
   defaultPattern: choiceSetting(
     PATTERNS,
