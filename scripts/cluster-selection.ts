@@ -68,6 +68,7 @@ export const SHORT_RUN = [
   ...files('clients/stomp', ['stomp']),
   ...files('clients/messages', ['messages']),
   ...files('clients/security', [
+    'imported-guest',
     'access-amqp',
     'access-api',
     'access-aws',

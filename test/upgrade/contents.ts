@@ -174,7 +174,7 @@ export function releasedStoreOptions(store: ReleasedStore): StartOptions {
     clusterClock: new SystemClock(),
     config: {
       host: '127.0.0.1',
-      ...(store.hasUsers && { authentication: AUTHENTICATION }),
+      ...(store.hasUsers && { authentication: { ...AUTHENTICATION, metrics: false } }),
       ...(store.isolatesUsers && { authorization: { isolateUsers: true } }),
       api: { port: 0 },
       grpc: on,
