@@ -1,6 +1,5 @@
 import { connect } from 'mqtt';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { Json } from '../../../src/ops/api/responses/json.js';
 import type { DeclaredUser } from '../../../src/ops/config/users.js';
 import { startServer } from '../../support/broker/server.js';
 import { temporaryFolder } from '../../support/harness/folder.js';
@@ -35,12 +34,12 @@ async function startTeam(first: readonly DeclaredUser[]) {
   return {
     root: new User(() => running),
     as: (login: typeof FIRST) => new User(() => running, login),
-    async restart(users: readonly DeclaredUser[]): Promise<void> {
+    restart: async (users: readonly DeclaredUser[]): Promise<void> => {
       await running.stop();
       running = await start(users);
     },
     /** Connects with the persistent session `device`. */
-    async device({ name: username, password }: typeof FIRST) {
+    device: async ({ name: username, password }: typeof FIRST) => {
       const url = `mqtt://127.0.0.1:${running.address('mqtt').port}`;
       const client = connect(url, {
         username,
@@ -64,7 +63,7 @@ describe.each(Object.entries(MOVERS))('a %s', { timeout: 120_000 }, (kind, defin
     const { id } = await owner.api<{ id: string }>(`POST resources/${kind}`, definition);
     const path = `resources/${kind}/${encodeURIComponent(id)}`;
     const depthOf = async (queue: string) =>
-      (await root.api<Json<'QueueDetail'>>(`GET queues/amqp.default.${queue}`)).ready;
+      (await root.api<{ ready: number }>(`GET queues/amqp.default.${queue}`)).ready;
     const send = () => root.api('POST queues/amqp.default.from/publish', { body: 'x' });
     return {
       send,

@@ -49,7 +49,9 @@ async function connectEverywhere(broker: BrokerProcess, { name, password }: Pers
   const follow = (protocol: string, stream: Pick<Duplex, 'once'>, close: () => unknown): void => {
     open.add(protocol);
     stream.once('close', () => open.delete(protocol));
-    onTestFinished(async () => void (open.has(protocol) && (await close())));
+    onTestFinished(async () => {
+      if (open.has(protocol)) await close();
+    });
   };
   const amqp = await connect(`amqp://${name}:${password}@127.0.0.1:${broker.port('amqp')}`);
   follow('amqp', amqp.on('error', () => undefined) as never, () => amqp.close());
