@@ -19,6 +19,7 @@ const CHANGED_ON_PURPOSE = [
   // These rules always hold. STRICT_POINTS still takes their names.
   'strict point inapplicable-fault',
   'strict point ineffective-fault',
+  'strict point mqtt-system-topic',
   'strict point servicebus-scheduled-duplicate',
   'strict point text-without-schema',
   'strict point unknown-channel',

@@ -182,7 +182,7 @@ export const authorizationSettings = v.object({
     v.optional(v.boolean()),
     v.description(
       'Require a right for what would otherwise be open to every user or to the first one who asks, such as a group, an MQTT client id or ' +
-        'ending an SNS subscription. It is on when every port needs a login or a client certificate. See docs/access-rules.md#isolate-users.',
+        'ending an SNS subscription. If it is not set, it is on when every port needs a login or a client certificate. See docs/access-rules.md#isolate-users.',
     ),
   ),
   policyData: textSetting('', 'The access policy as a JSON array of rules. See docs/access-rules.md.'),

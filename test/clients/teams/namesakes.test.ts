@@ -145,3 +145,14 @@ it(
     expect(await resumes(SECOND)).toBe(true);
   },
 );
+
+it("gives a namesake's own route the messages of an MQTT filter", { timeout: 120_000 }, async () => {
+  const { root, device } = await startTeam([FIRST]);
+  await root.add('bob', { admin: true });
+  await root.api('DELETE users/bob');
+  const bob = await root.add('bob', { admin: true });
+  await root.api('POST resources/amqp-queue', { name: 'to' });
+  await bob.api('POST resources/route', { ...MOVERS.route, from: 'mqtt.meters/#' });
+  await (await device(FIRST)).client.publishAsync('meters/1', 'x', { qos: 1 });
+  await expect.poll(() => root.api('GET queues/amqp.default.to'), SOON).toMatchObject({ ready: 1 });
+});

@@ -13,7 +13,7 @@ import {
 import { copyingAll, type Subscriber, type Subscription } from './subscriber.js';
 import type { StoredMessage } from '../../../core/message.js';
 import { ORIGIN_PROTOCOL, readOrigin } from '../messages/message.js';
-import { clientOfOwner } from '../../../core/access/owner.js';
+import { clientOfOwner, principalOfOwner } from '../../../core/access/owner.js';
 
 interface InternalSubscriptionRecord {
   readonly filter: string;
@@ -25,15 +25,16 @@ type MayRead = (user: string | undefined) => boolean;
 /** An internal subscription's queue, with the rights of the route's owner. */
 class InternalSubscriptionSubscriber implements Subscriber {
   readonly channel: ChannelName;
+  /** The owner's principal. */
   readonly #owner: string | undefined;
-  readonly #mayReadFilter: MayRead;
+  readonly #mayReadFilter: () => boolean;
   /** The checks for the topics of the last message that was copied, and of the last that was skipped. */
   #copied: MayRead | undefined;
   #skipped: MayRead | undefined;
 
-  constructor(channel: ChannelName, owner: string | undefined, mayReadFilter: MayRead) {
+  constructor(channel: ChannelName, owner: string | undefined, mayReadFilter: () => boolean) {
     this.channel = channel;
-    this.#owner = owner;
+    this.#owner = owner === undefined ? undefined : principalOfOwner(owner);
     this.#mayReadFilter = mayReadFilter;
   }
 
@@ -56,7 +57,7 @@ class InternalSubscriptionSubscriber implements Subscriber {
       return true;
     }
     this.#skipped = may;
-    return !this.#mayReadFilter(this.#owner);
+    return !this.#mayReadFilter();
   }
 }
 
@@ -124,10 +125,11 @@ export class InternalSubscriptions implements InternalSubscription {
     this.#active.delete(channel);
     if (record === undefined) return;
     const needed = { kind: 'queue', access: 'read', channel: topicChannel(record.filter) } as const;
-    const mayReadFilter: MayRead = (user) =>
-      user === undefined || clientOfOwner(context.clients, user).may(needed);
+    const { owner } = record;
+    const mayReadFilter = (): boolean =>
+      owner === undefined || clientOfOwner(context.clients, owner).may(needed);
     const subscription = copyingAll(
-      new InternalSubscriptionSubscriber(channel, record.owner, mayReadFilter),
+      new InternalSubscriptionSubscriber(channel, owner, mayReadFilter),
       record.filter,
     );
     this.#active.set(channel, subscription);
