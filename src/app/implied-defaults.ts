@@ -1,7 +1,7 @@
 // Defaults that follow from other settings: a guard that is given is turned on, and logins bring their own defaults.
 import { readValue } from '../ops/config/read-value.js';
 import { valuesSource, type Source } from '../ops/config/source.js';
-import { requiresClientCertificates } from '../ops/security/exposure.js';
+import { bindsLoopback, requiresClientCertificates } from '../ops/security/exposure.js';
 import { givenValue } from './profile.js';
 import { SETTINGS } from './settings.js';
 
@@ -35,11 +35,13 @@ export function withImpliedDefaults(
   const authorizer = isFilled(given, 'connectors.kafka.acls')
     ? [['connectors.kafka.authorizer', true] as const]
     : [];
-  return [
-    ...sources,
-    valuesSource('default', new Map(authorizer)),
-    valuesSource('default', loginDefaults(sources)),
-  ];
+  sources.push(valuesSource('default', new Map(authorizer)), valuesSource('default', loginDefaults(sources)));
+  return [...sources, valuesSource('default', loopbackDefaults(sources))];
+}
+
+function loopbackDefaults(sources: readonly Source[]): ReadonlyMap<string, unknown> {
+  const settings = bindsLoopback(String(valueOf(sources, 'host'))) ? SETTINGS : [];
+  return new Map(settings.map(({ key, loopbackDefault }) => [key, loopbackDefault]));
 }
 
 function loginDefaults(sources: readonly Source[]): ReadonlyMap<string, unknown> {

@@ -10,6 +10,7 @@ import { NativeClient } from '../support/protocol-helpers/native-client.js';
 import { RawAmqp } from '../support/protocol-helpers/raw-amqp.js';
 import { startServer, urlOf, type ConnectorName, type ServerOptions } from '../support/broker/server.js';
 import { connectClients, topicName } from './gcp/clients.js';
+import { freePort } from '../support/harness/free-port.js';
 
 /** Whenever a setting causes a refusal, the answer or a log line names that setting. */
 
@@ -53,7 +54,7 @@ async function sqsQueue(server: RunningBroker): Promise<string> {
   );
 }
 
-/** Subscribes the broker's own health check, under the given host name, to a new SNS topic. */
+/** Subscribes a port on which nothing listens, under the given host name, to a new SNS topic. */
 async function snsSubscribe(server: RunningBroker, host: string): Promise<string> {
   const TopicArn =
     /<TopicArn>(.*)<\/TopicArn>/.exec(await aws(server, { Action: 'CreateTopic', Name: 't' }))?.[1] ?? '';
@@ -61,7 +62,7 @@ async function snsSubscribe(server: RunningBroker, host: string): Promise<string
     Action: 'Subscribe',
     TopicArn,
     Protocol: 'http',
-    Endpoint: `http://${host}:${server.address('api').port}/health`,
+    Endpoint: `http://${host}:${await freePort()}/`,
   });
 }
 
@@ -137,8 +138,8 @@ const REFUSALS: readonly Refusal[] = [
   forPubSub('PUSH_ALLOW_HTTP', {}, (server) =>
     subscribeAndPublish(server, { pushConfig: { pushEndpoint: 'http://push.invalid/' } }),
   ),
-  forPubSub('PUSH_ALLOW', { pushAllow: 'public' }, (server) =>
-    subscribeAndPublish(server, { pushConfig: { pushEndpoint: urlOf(server, 'api') } }),
+  forPubSub('PUSH_ALLOW', { pushAllow: 'public' }, async (server) =>
+    subscribeAndPublish(server, { pushConfig: { pushEndpoint: `http://127.0.0.1:${await freePort()}/` } }),
   ),
   forPubSub('MAX_MESSAGE_BYTES', { maxMessageBytes: 100 }, (server) => subscribeAndPublish(server, {}, 200)),
   forPubSub('MAX_MESSAGE_BYTES', { maxMessageBytes: 100 }, (server) =>

@@ -12,7 +12,12 @@ const CHANGED_ON_PURPOSE = [
   // Both are on by default when clients log in.
   'setting authentication.oidc.separateUsers = false',
   'setting authorization.isolateUsers = false',
-  // The default is now `auto`: like `*`, except that a public page cannot call a loopback address.
+  // Loopback is called by default only by a broker that listens only there.
+  'setting connectors.amqp.shovelAllow = "public,private,loopback"',
+  'setting connectors.aws.webhookAllow = "public,private,loopback"',
+  'setting connectors.pubSub.pushAllow = "public,private,loopback"',
+  // The REST port has the other ports' rule for web pages.
+  'setting rest.corsAllowOrigins = "auto"',
   'setting rest.corsAllowOrigins = "*"',
   // Raised, so that a home automation client can subscribe to each of its devices.
   'setting connectors.mqtt.maxSubscriptions = 1000',

@@ -125,6 +125,10 @@ export class ClusterRoot implements Instance, RunningBroker {
     this.#checks = checks;
     this.#membership = membership;
     serving.nodes = clusterNodes(membership, election, () => this.#node);
+    serving.ownPorts.cluster = {
+      id: () => (membership.hasJoined ? `cluster-${membership.cluster.inventory.clusterId}` : undefined),
+      addresses: () => membership.standbyAddresses ?? [],
+    };
 
     const phase = (): Phase => this.phase;
     const api = serving.apiStage(() =>

@@ -28,6 +28,7 @@ import { startAdministration } from './administration.js';
 import { enabledConnectors, protocolCatalog } from './connectors.js';
 import type { ConnectorCredentials } from './credentials.js';
 import { NO_HOST } from '../../core/access/resource.js';
+import type { OwnPorts } from '../../transport/outgoing/own-ports.js';
 
 /** The sources of the metrics, readiness and cluster status that the API port reports. */
 export type ApiSources = Pick<MetricsSources, 'broker' | 'stats' | 'journal' | 'cluster'> & {
@@ -40,6 +41,7 @@ export type ApiSources = Pick<MetricsSources, 'broker' | 'stats' | 'journal' | '
 /** The public parts of `Serving` that the API port shows. */
 interface ServingNode {
   readonly addresses: readonly Address[];
+  readonly ownPorts: OwnPorts;
   readonly connectors: readonly Connector[];
   readonly events: MessageEvents;
   readonly traces: Traces;
@@ -102,6 +104,7 @@ export function createApiPort(parts: ApiPortParts): { server: ApiServer; stop: (
     strict: node.strict,
     memory,
     browserOrigins: config.security.browserAllowedOrigins,
+    ownPorts: node.ownPorts,
     clock: parts.clock,
     ids: parts.ids,
     metrics,

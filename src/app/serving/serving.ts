@@ -43,6 +43,7 @@ import type { StorageQuotas } from '../../core/storage-quotas/storage-quotas.js'
 import type { StorageQuotaHost } from '../../ops/storage-quota-host.js';
 import { describeError } from '../../core/errors.js';
 import { applyOrFail, type ApplyDeclarations } from '../../connectors/kit/declaration-steps.js';
+import { NodePorts } from './own-ports.js';
 
 /** Milliseconds for the connector of this name. */
 type GraceOf = (connector: string) => number;
@@ -57,6 +58,7 @@ interface Served {
 export class Serving {
   /** Every bound listener. */
   readonly addresses: Address[] = [];
+  readonly ownPorts: NodePorts;
   readonly connectors: Connector[] = [];
   /** The message events of the core and of all connectors on this node. */
   readonly events: MessageEvents;
@@ -93,6 +95,7 @@ export class Serving {
   constructor(parts: InstanceParts, lifetime?: Lifetime) {
     this.#lifetime = lifetime;
     this.#parts = parts;
+    this.ownPorts = new NodePorts(parts, this.addresses);
     this.#credentials = new ConnectorCredentials(
       parts.config,
       () => this.#serves().broker.registry,
@@ -310,6 +313,7 @@ export class Serving {
       bodies: this.memory.requests,
       memory: this.memory,
       browserOrigins: config.security.browserAllowedOrigins,
+      ownPorts: this.ownPorts,
       clock: this.clock,
       ids,
       log,

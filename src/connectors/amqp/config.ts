@@ -149,7 +149,7 @@ export const amqpConfigSchema = v.object({
     false,
   ),
   // A shovel in a copy of production's definitions would move production's messages into a developer's memory store.
-  shovelAllow: inDev(allowListSetting('shovels', 'connect to'), 'loopback'),
+  shovelAllow: allowListSetting('shovels may connect to', 'loopback'),
   spreadVhosts: commaListSetting(
     v.string(),
     '',

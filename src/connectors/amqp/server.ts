@@ -183,6 +183,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
       tls,
       bodies: context.bodies,
       browserOrigins: context.browserOrigins,
+      ownPorts: context.ownPorts,
       config,
       log: context.log.child({ connector: 'amqp' }),
       limits: new Limits(broker, () => this.#occupants()),

@@ -7,7 +7,6 @@ import { EVENT_PREFIXES, EVENTBRIDGE } from './events/descriptor.js';
 import { namespaceSettings } from '../kit/access/namespaces.js';
 import { triggerProblems, triggerSettings } from './config/triggers-schema.js';
 import { NO_REGION } from './config/namespace-schema.js';
-import { parseAllowList } from '../../transport/outgoing/allow-list.js';
 
 const settings = v.object({
   namespaces: namespaceSettings,
@@ -127,7 +126,7 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
           'CONNECTORS_AWS_OTHER_SERVICES_URL: not available with authentication, access rules or CONNECTORS_AWS_CREDENTIALS, because forwarded requests and their bucket notifications are not checked. Remove it, and point those clients at the other endpoint',
         ]
       : []),
-    ...triggerProblems({ functions, triggers }, aws.webhookAllow),
+    ...triggerProblems({ functions, triggers }),
   ],
   listeners: ({ connectors: { aws } }) => [
     {
@@ -263,13 +262,6 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
       checksRequests: true,
     }),
     load: async (given) => (await import('./protocol.js')).loadProtocol(given),
-  },
-  announce({ connectors: { aws } }, _address, log) {
-    if (aws.webhookWarning && parseAllowList(aws.webhookAllow)?.reachesInside === true)
-      log.warn(
-        'SNS subscriptions can make this broker call loopback or private addresses; restrict them with CONNECTORS_AWS_WEBHOOK_ALLOW',
-        { setting: 'CONNECTORS_AWS_WEBHOOK_ALLOW' },
-      );
   },
   loadServices: () => [import('./sns/publishing/services.js'), import('./events/services.js')],
   loadStored: async () => (await import('./stored.js')).stored,

@@ -48,6 +48,7 @@ import type { EndpointContext } from './requests/context.js';
 import type { Workers } from './shared/lazy-service.js';
 import { serveFifoPublishes } from './sns/publishing/fifo-forwarding.js';
 import type { PublishContext } from './sns/publishing/context.js';
+import { webhookRules } from './shared/webhook-rules.js';
 
 /** SQS and SNS on one port. */
 export class AwsServer implements ProtocolServer<Http1Server> {
@@ -170,8 +171,8 @@ export class AwsServer implements ProtocolServer<Http1Server> {
     if (this.#ending || this.#isWorking) return;
     this.#isWorking = true;
     for (const workers of this.#workers) workers.start();
-    this.#services.functions?.checkHosts();
     warnOfStoredPolicies(this.#services);
+    if (this.#services.config.webhookWarning) this.#services.functions?.checkHosts();
     this.#services.lazy.startWorkers();
   }
 
@@ -332,6 +333,7 @@ function createContext(
     placement,
     events,
     clients,
+    callRules: webhookRules(config.webhookAllow, context.ownPorts),
     clock,
     ids,
     log,

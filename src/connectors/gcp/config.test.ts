@@ -15,7 +15,7 @@ describe('settings of Pub/Sub', () => {
       maxOutstandingMessages: 1000,
       maxInflightPerSubscription: 20_000,
       maxConcurrentPolls: 1024,
-      pushAllow: 'public,private,loopback',
+      pushAllow: 'public,private',
       pushAllowHttp: false,
       acceptExports: false,
       maxSeekReplay: 1_000_000,

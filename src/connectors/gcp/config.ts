@@ -60,7 +60,7 @@ export const gcpConfigSchema = v.object({
     'Maximum number of delivered but unacknowledged messages per subscription.',
   ),
   maxConcurrentPolls: count(1024, 'Maximum number of Pull calls that wait for messages at the same time.'),
-  pushAllow: allowListSetting('push subscriptions'),
+  pushAllow: allowListSetting('push subscriptions may deliver to'),
   pushAllowHttp: relaxedInDev(
     switchSetting(
       'Accept `http:` push endpoints on any host. By default they must be on this machine; Google requires `https:`.',

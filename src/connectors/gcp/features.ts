@@ -19,7 +19,6 @@ import { checkSubscriptionStrictly, checkTopicStrictly } from './strict/resource
 import type { DeclarationStep } from '../kit/declaration-steps.js';
 import type { RelaxedSettings } from '../kit/relaxed-settings.js';
 import { type PushContext, PushSender } from './push/push-sender.js';
-import { parseAllowList } from '../../transport/outgoing/allow-list.js';
 import { OutgoingHttp } from '../../transport/outgoing/http-client.js';
 import type { SubscriptionInfo } from './registry/records.js';
 import { isHeldByTransforms } from './transforms/transforms-off.js';
@@ -27,6 +26,7 @@ import { subscriptionTarget } from './requests/routing.js';
 import { PUSH_LIMITS } from './push/limits.js';
 import { Supervisor } from '../kit/delivery/supervisor.js';
 import { pushRunAsUser } from './push/push-owner.js';
+import { callRules } from '../../transport/outgoing/call-rules.js';
 
 /** Wires schemas, push delivery and message transforms into the connector. */
 export class Features {
@@ -137,13 +137,10 @@ function pushWorkers(context: PushContext): Supervisor<SubscriptionInfo, PushSen
   });
 }
 
-function pushClient({ config, clock }: GcpServices): OutgoingHttp {
-  const allow = parseAllowList(config.pushAllow);
-  if (allow === undefined) throw new TypeError('CONNECTORS_PUB_SUB_PUSH_ALLOW is not a valid allow-list');
+function pushClient({ config, clock, ownPorts }: GcpServices): OutgoingHttp {
   return new OutgoingHttp({
     clock,
-    allow,
-    allowSetting: 'CONNECTORS_PUB_SUB_PUSH_ALLOW',
+    ...callRules('CONNECTORS_PUB_SUB_PUSH_ALLOW', config.pushAllow, ownPorts),
     connectionsPerHostMax: PUSH_LIMITS.windowMax,
   });
 }

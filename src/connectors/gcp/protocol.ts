@@ -103,6 +103,7 @@ function createServices(context: ServerContext, config: GcpConfig, hasNamespaces
     placement,
     client: undefined,
     clients: context.clients,
+    ownPorts: context.ownPorts,
     clock,
     ids,
     log,

@@ -16,6 +16,7 @@ import type { Snapshots } from './registry/snapshots.js';
 import type { Subscriptions } from './subscriber/subscriptions.js';
 import type { GrowthGate } from './transforms/growth-gate.js';
 import type { MessageEvents } from '../../core/ports/observer.js';
+import type { OwnPorts } from '../../transport/outgoing/own-ports.js';
 
 /** Totals since the start, which are read when metrics are scraped. */
 export interface GcpCounters {
@@ -39,6 +40,7 @@ export interface GcpServices {
   /** The caller, for the access rules. Undefined when there are no rules. */
   readonly client: Client | undefined;
   readonly clients: Clients;
+  readonly ownPorts: OwnPorts;
   readonly clock: Clock;
   readonly ids: IdSource;
   readonly log: Log;

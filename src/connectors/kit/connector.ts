@@ -27,6 +27,7 @@ import type { StrictMode } from '../../core/strict/strict-mode.js';
 import type { ChannelName } from '../../core/channel-name.js';
 import type { StorageQuotas } from '../../core/storage-quotas/storage-quotas.js';
 import type { RelaxedSettings } from './relaxed-settings.js';
+import type { OwnPorts } from '../../transport/outgoing/own-ports.js';
 
 /** A bound listener: what the `ready` line and the health page show. */
 export interface Address {
@@ -165,6 +166,8 @@ export interface ConnectorContext {
   readonly host: string;
   /** `BROWSER_ALLOWED_ORIGINS`, for the browser guard of every HTTP port. Absent: none. */
   readonly browserOrigins?: string | undefined;
+  /** For outgoing requests, and for the browser guard of every HTTP port. */
+  readonly ownPorts: OwnPorts;
   /** Knows the channel prefixes of all connectors. */
   readonly prefixOf: PrefixFinder;
   readonly requireQueueName: QueueNameCheck;

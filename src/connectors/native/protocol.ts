@@ -177,6 +177,7 @@ class NativeServer implements ProtocolServer<Endpoints> {
       ids: this.#context.ids,
       host,
       browserOrigins: this.#context.browserOrigins,
+      ownPorts: this.#context.ownPorts,
       tls,
       clock,
       log,

@@ -20,6 +20,8 @@ export type SettingNotes = {
   readonly devDefault?: unknown;
   /** Its default on a broker with logins, where that differs. It ranks below the profile's. */
   readonly loginDefault?: unknown;
+  /** Its default on a broker that listens only on loopback, where that differs. It ranks below the profile's. */
+  readonly loopbackDefault?: unknown;
   /** Whether `devDefault` accepts requests that the other default refuses. */
   readonly isRelaxedInDev?: boolean;
   /** Its default in strict mode, where that differs. It ranks above the profile's. */
@@ -60,6 +62,11 @@ export function inDev<S extends v.GenericSchema>(field: S, devDefault: NoInfer<v
 /** A setting whose default differs on a broker with logins. */
 export function withLogins<S extends v.GenericSchema>(field: S, loginDefault: NoInfer<v.InferOutput<S>>) {
   return v.pipe(field, v.metadata({ loginDefault } satisfies SettingNotes));
+}
+
+/** A setting whose default differs on a broker that listens only on loopback. */
+export function onLoopback<S extends v.GenericSchema>(field: S, loopbackDefault: NoInfer<v.InferOutput<S>>) {
+  return v.pipe(field, v.metadata({ loopbackDefault } satisfies SettingNotes));
 }
 
 /** Like `inDev`, for a default that accepts more. The code that accepts such a request must call `RelaxedSettings.warn`. */

@@ -6,6 +6,7 @@ import type { AdminApi, AdminOptions } from './admin.js';
 import { ATTACH_PATH, kindOfGet } from './security/browser-guard.js';
 import { findPage, mayBePage } from './pages.js';
 import { answerProbe, type ProbeOptions } from './broker/probes.js';
+import type { OwnPorts } from '../../transport/outgoing/own-ports.js';
 
 /** Most open connections. */
 const CONNECTIONS_MAX = 1_000;
@@ -15,6 +16,8 @@ export interface ApiOptions extends Omit<AdminOptions, 'metrics'>, ProbeOptions 
   readonly port: number;
   /** `BROWSER_ALLOWED_ORIGINS`. Absent: none. */
   readonly browserOrigins?: string | undefined;
+  /** Requests that the broker has sent itself are refused. */
+  readonly ownPorts?: OwnPorts | undefined;
   /** The folder of the built console. */
   readonly pages: string;
 }

@@ -40,11 +40,14 @@ export function configurationPage(settings: readonly Setting[]): string {
 
 function entry(setting: Setting): string {
   const shown = (text: string): string => (text === '' ? 'empty' : `\`${text}\``);
-  const { loginDefault, devDefault, strictDefault, strictPoints, devVariable } = setting;
+  const { loginDefault, loopbackDefault, devDefault, strictDefault, strictPoints, devVariable } = setting;
   const usual = textOfDefault(setting);
   const facts = [
     ...(usual === '' || usual === 'false' ? [] : [`Default: \`${usual}\`.`]),
     ...(loginDefault === undefined ? [] : [`With logins: ${shown(textOfDefault(setting, loginDefault))}.`]),
+    ...(loopbackDefault === undefined
+      ? []
+      : [`If \`POLYMQ_HOST\` is loopback: ${shown(textOfDefault(setting, loopbackDefault))}.`]),
     ...(devDefault === undefined ? [] : [`In \`dev\`: ${shown(textOfDefault(setting, devDefault))}.`]),
     ...(strictDefault === undefined
       ? []

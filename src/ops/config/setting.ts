@@ -39,6 +39,8 @@ export interface Setting {
   readonly isRelaxedInDev: boolean;
   /** The default on a broker with logins, or undefined if it equals `defaultValue`. */
   readonly loginDefault: unknown;
+  /** The default on a broker that listens only on loopback, or undefined if it equals `defaultValue`. */
+  readonly loopbackDefault: unknown;
   /** The default in strict mode, or undefined if strict mode leaves the setting alone. */
   readonly strictDefault: unknown;
   readonly strictPoints: readonly string[];
@@ -133,6 +135,7 @@ function settingOf(field: v.GenericSchema, path: Path, { also, mistaken, product
     devDefault: notes.devDefault,
     isRelaxedInDev: notes.isRelaxedInDev === true,
     loginDefault: notes.loginDefault,
+    loopbackDefault: notes.loopbackDefault,
     strictDefault: notes.strictDefault,
     strictPoints: notes.strictPoints ?? [],
     presets: notes.presets,

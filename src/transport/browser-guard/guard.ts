@@ -7,6 +7,7 @@ import { OriginList, type PageOrigin } from './origins.js';
 import type { HeadRequest } from '../http/head-step.js';
 import { isLoopbackHost } from '../net/loopback.js';
 import { isSecure } from '../net/tls-gate.js';
+import { refuseOwnRequest, type OwnPorts } from '../outgoing/own-ports.js';
 
 /**
  * What a GET request does, which decides who may make it:
@@ -21,6 +22,8 @@ export type GetKind = 'action' | 'read' | 'page' | 'link';
 export interface BrowserSettings {
   /** `BROWSER_ALLOWED_ORIGINS`. Absent: none. */
   readonly browserOrigins?: string | undefined;
+  /** Requests that the broker has sent itself are refused. */
+  readonly ownPorts?: OwnPorts | undefined;
   /** The address or name that the broker listens on. */
   readonly host: string;
   readonly log: Log;
@@ -32,7 +35,7 @@ export interface GuardedPort {
   /** For a port with CORS settings of its own. */
   readonly cors?: CorsSettings & {
     /** More origins that may call this port, or `AUTOMATIC_ORIGINS`. A list also withholds CORS headers from unlisted loopback pages. */
-    readonly origins: string;
+    readonly origins: string | undefined;
   };
 }
 
@@ -52,14 +55,16 @@ const REFUSAL_HEADERS = [
 
 /**
  * The head step that keeps web pages of other sites from using the broker through their visitor's browser. It refuses their requests
- * with 403, answers the preflights of allowed pages and adds CORS headers for them. It ignores requests of other programs.
+ * with 403, answers the preflights of allowed pages and adds CORS headers for them. Of other programs' requests, it refuses only the broker's own.
  */
 export function browserGuard(
   settings: BrowserSettings,
   port: GuardedPort = {},
 ): (request: HeadRequest) => undefined {
+  const { ownPorts } = settings;
   const guard = new BrowserGuard(settings, port);
   return (request) => {
+    if (ownPorts !== undefined && refuseOwnRequest(request, ownPorts)) return undefined;
     if (mayBeFromBrowser(request)) guard.check(request);
     return undefined;
   };
@@ -79,9 +84,9 @@ class BrowserGuard {
     this.#port = port;
     this.#log = log;
     this.#allowed = new OriginList(browserOrigins);
-    this.#isAutomatic = port.cors?.origins === AUTOMATIC_ORIGINS;
-    this.#portOrigins =
-      port.cors === undefined || this.#isAutomatic ? undefined : new OriginList(port.cors.origins);
+    const origins = port.cors?.origins;
+    this.#isAutomatic = origins === AUTOMATIC_ORIGINS;
+    this.#portOrigins = origins === undefined || this.#isAutomatic ? undefined : new OriginList(origins);
     const machine = machineName().toLowerCase();
     const [label = machine] = machine.split('.');
     this.#ownNames = [host.toLowerCase(), machine, label, `${label}.local`];

@@ -1,10 +1,10 @@
 import * as v from 'valibot';
-import { setting } from '../../input/schemas/settings.js';
+import { inDev, onLoopback, setting } from '../../input/schemas/settings.js';
 import { parseAllowList } from './allow-list.js';
 
-/** The setting that lists the hosts that the broker may call. `who` names the feature in its description. */
-export function allowListSetting(who: string, action = 'deliver to') {
-  return setting(
+/** The setting that lists the hosts that the broker may call. `what` completes "Hosts that" in its description. */
+export function allowListSetting(what: string, devDefault = 'loopback,private') {
+  const list = setting(
     v.pipe(
       v.string(),
       v.check(
@@ -12,8 +12,9 @@ export function allowListSetting(who: string, action = 'deliver to') {
         'must be a comma-separated list of host names, IP addresses and networks',
       ),
     ),
-    'public,private,loopback',
-    `Comma-separated hosts that ${who} may ${action}: \`public\`, \`private\`, \`loopback\`, \`*\` (all three), host names ` +
+    'public,private',
+    `Comma-separated hosts that ${what}: \`public\`, \`private\`, \`loopback\`, \`*\` (all three), host names ` +
       '(`hooks.example.com`, `*.example.com`), IP addresses and networks (`10.1.0.0/16`). Link-local and cloud metadata addresses must be listed explicitly.',
   );
+  return inDev(onLoopback(list, 'public,private,loopback'), devDefault);
 }

@@ -111,12 +111,6 @@ describe('an allow-list', () => {
     expect(list?.allowsAddress('93.184.216.34')).toBe(false);
   });
 
-  it('reports whether it allows loopback or private addresses', () => {
-    expect(parseAllowList('public')?.reachesInside).toBe(false);
-    expect(parseAllowList('public,loopback')?.reachesInside).toBe(true);
-    expect(parseAllowList('')?.reachesInside).toBe(false);
-  });
-
   it.each(['10.0.0.0/33', 'a b', 'http://host', '10.0.0.0/8/8', '*.'])('rejects %j', (text) => {
     expect(parseAllowList(text)).toBeUndefined();
   });

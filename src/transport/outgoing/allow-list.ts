@@ -7,8 +7,6 @@ export interface AllowList {
   allowsName(host: string): boolean;
   /** Whether an address may be called. */
   allowsAddress(address: string): boolean;
-  /** Whether any loopback or private address may be called. */
-  readonly reachesInside: boolean;
 }
 
 const NAME = /^(\*\.)?[a-z0-9_-]+(\.[a-z0-9_-]+)*$/;
@@ -46,7 +44,6 @@ export function parseAllowList(text: string): AllowList | undefined {
       const kind = addressKind(plain);
       return kind !== 'special' && (all || words.has(kind));
     },
-    reachesInside: all || words.has('private') || words.has('loopback'),
   };
 }
 

@@ -9,9 +9,13 @@ export type Lookup = (
 
 /**
  * A socket's `lookup` option that resolves a name to those of its addresses that may be called, or fails with the code `EBLOCKED`. Node does
- * not call it for an IP address, so the caller must check those.
+ * not call it for an IP address, so the caller must check those. `refusalOf` can refuse the whole name because of one address.
  */
-export function allowedLookup(allow: AllowList): Lookup {
+export function allowedLookup(
+  allow: AllowList,
+  notAllowed: string,
+  refusalOf?: (address: string) => string | undefined,
+): Lookup {
   return (host, options, done) =>
     resolve(host, { ...options, all: true }, (error, found) => {
       if (error !== null) {
@@ -21,8 +25,9 @@ export function allowedLookup(allow: AllowList): Lookup {
       const anywhere = allow.allowsName(host);
       const usable = found.filter(({ address }) => anywhere || allow.allowsAddress(address));
       const [first] = usable;
-      if (first === undefined) {
-        done(Object.assign(new Error('the address is not allowed'), { code: 'EBLOCKED' }), []);
+      const [refusal] = found.flatMap(({ address }) => refusalOf?.(address) ?? []);
+      if (refusal !== undefined || first === undefined) {
+        done(Object.assign(new Error(refusal ?? notAllowed), { code: 'EBLOCKED' }), []);
       } else if (options.all === true) {
         done(null, usable);
       } else {

@@ -32,6 +32,7 @@ function client(options: { clock?: Clock; allow?: string; trusted?: string } = {
   const made = new OutgoingHttp({
     clock: options.clock ?? new SystemClock(),
     allow: parseAllowList(options.allow ?? 'loopback') as AllowList,
+    ownPorts: undefined,
     connectionsPerHostMax: 4,
     ...(options.trusted !== undefined && { trusted: options.trusted }),
   });

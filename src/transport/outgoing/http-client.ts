@@ -4,15 +4,12 @@ import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
 import { connect, isIP } from 'node:net';
 import { realTime, type Clock } from '../../base/clock.js';
 import { nextTurn } from '../../base/turn.js';
-import type { AllowList } from './allow-list.js';
-import { allowedLookup, type Lookup } from './allowed-lookup.js';
 import { decodeUriLeniently } from '../../base/percent.js';
+import { LOOP_HEADER, OWN_PORT, STATUS_LOOP } from './own-ports.js';
+import { addressRefusal, hostOf, lookupFor, portOf, type CallRules } from './call-rules.js';
 
-export interface OutgoingHttpOptions {
+export interface OutgoingHttpOptions extends CallRules {
   readonly clock: Clock;
-  readonly allow: AllowList;
-  /** The setting that `allow` comes from, for the reason of a refusal. */
-  readonly allowSetting?: string;
   /** The limit on open connections to one host. */
   readonly connectionsPerHostMax: number;
   /** Certificates trusted beside the system's, in PEM. */
@@ -48,7 +45,7 @@ export interface PostResponse {
 export type PostOutcome =
   | { readonly kind: 'answered'; readonly status: number; readonly response?: PostResponse }
   /**
-   * There was no response. If `allowed` is false, the host is not on the allow-list, so a retry would fail too. With
+   * There was no response. If `allowed` is false, the broker may not call the host, so a retry would fail too. With
    * `unsent`, no connection was made, so the server has not seen the request.
    */
   | { readonly kind: 'failed'; readonly reason: string; readonly allowed: boolean; readonly unsent?: boolean }
@@ -96,11 +93,9 @@ export class OutgoingHttp {
   readonly #options: OutgoingHttpOptions;
   readonly #plain: Agent;
   readonly #tls: TlsAgent;
-  readonly #lookup: Lookup;
 
   constructor(options: OutgoingHttpOptions) {
     this.#options = options;
-    this.#lookup = allowedLookup(options.allow);
     const pool = {
       keepAlive: true,
       maxSockets: options.connectionsPerHostMax,
@@ -144,21 +139,23 @@ export class OutgoingHttp {
     }
   }
 
-  /** Whether the allow-list refuses the URL's host. A name that cannot be resolved now is not refused. */
-  refuses(url: URL): Promise<boolean> {
+  /** Why the broker may not call the URL. A name that cannot be resolved now is not refused. */
+  refusalOf(url: URL): Promise<string | undefined> {
     const host = hostOf(url);
-    if (isIP(host) > 0) return Promise.resolve(!this.#options.allow.allowsAddress(host));
-    return new Promise((done) => this.#lookup(host, {}, (error) => done(error?.code === 'EBLOCKED')));
+    if (isIP(host) > 0) return Promise.resolve(addressRefusal(url, this.#options));
+    return new Promise((done) =>
+      lookupFor(url, this.#options)(host, {}, (error) =>
+        done(error?.code === 'EBLOCKED' ? error.message : undefined),
+      ),
+    );
   }
 
   /** Whether the URL's host is allowed and accepts a TCP connection. Sends nothing. */
   canConnect(url: URL, signal: AbortSignal): Promise<boolean> {
-    const host = hostOf(url);
-    if (signal.aborted || (isIP(host) > 0 && !this.#options.allow.allowsAddress(host)))
-      return Promise.resolve(false);
-    const port = Number(url.port) || (url.protocol === 'https:' ? 443 : 80);
+    if (signal.aborted || addressRefusal(url, this.#options) !== undefined) return Promise.resolve(false);
+    const lookup = lookupFor(url, this.#options);
     return new Promise((done) => {
-      const socket = connect({ host, port, lookup: this.#lookup, timeout: PROBE_MS });
+      const socket = connect({ host: hostOf(url), port: portOf(url), lookup, timeout: PROBE_MS });
       const end = (isConnected: boolean): void => {
         signal.removeEventListener('abort', fail);
         socket.destroy();
@@ -175,13 +172,10 @@ export class OutgoingHttp {
 
   #once(post: OutgoingPost): Promise<Outcome> {
     const { url, signal } = post;
-    const host = hostOf(url);
-    const { allow, allowSetting = 'the allow-list', clock } = this.#options;
-    const notAllowed = `the host is not allowed by ${allowSetting}`;
+    const { ownPorts, clock } = this.#options;
     if (signal.aborted) return Promise.resolve({ kind: 'aborted' });
-    if (isIP(host) > 0 && !allow.allowsAddress(host)) {
-      return Promise.resolve({ kind: 'failed', reason: notAllowed, allowed: false });
-    }
+    const refusal = addressRefusal(url, this.#options);
+    if (refusal !== undefined) return Promise.resolve({ kind: 'failed', reason: refusal, allowed: false });
     return new Promise((done) => {
       const call = this.#begin(url, post);
       let ended = false;
@@ -217,9 +211,13 @@ export class OutgoingHttp {
       call.on('error', (error: NodeJS.ErrnoException) => {
         const allowed = error.code !== 'EBLOCKED';
         const stale = isKept && !isSent && { stale: true };
-        end({ kind: 'failed', reason: allowed ? reasonOf(error) : notAllowed, allowed, ...stale });
+        end({ kind: 'failed', reason: allowed ? reasonOf(error) : error.message, allowed, ...stale });
       });
-      call.on('response', (answer) => readAnswer(answer, post.responseBytesMax, end));
+      call.on('response', (answer) => {
+        if (answer.statusCode === STATUS_LOOP && ownPorts && answer.headers[LOOP_HEADER] === ownPorts.via())
+          end({ kind: 'failed', reason: OWN_PORT, allowed: false });
+        readAnswer(answer, post.responseBytesMax, end);
+      });
       if (post.processingAnswers === true) {
         call.on('information', ({ statusCode }) => {
           if (statusCode !== STATUS_PROCESSING) return;
@@ -232,12 +230,17 @@ export class OutgoingHttp {
 
   #begin(url: URL, { method = 'POST', headers, body }: OutgoingPost): ClientRequest {
     const tls = url.protocol === 'https:';
+    const via = this.#options.ownPorts?.via();
     const options: RequestOptions = {
       method,
       agent: tls ? this.#tls : this.#plain,
-      headers: { ...headers, 'Content-Length': Buffer.byteLength(body) },
+      headers: {
+        ...withoutVia(headers),
+        ...(via !== undefined && { Via: via }),
+        'Content-Length': Buffer.byteLength(body),
+      },
       maxHeaderSize: ANSWER_HEADER_BYTES_MAX,
-      lookup: this.#lookup,
+      lookup: lookupFor(url, this.#options),
     };
     if (url.username !== '' || url.password !== '') {
       options.auth = `${decodeUriLeniently(url.username)}:${decodeUriLeniently(url.password)}`;
@@ -260,8 +263,9 @@ async function afterPoll(): Promise<void> {
   await nextTurn();
 }
 
-function hostOf(url: URL): string {
-  return url.hostname.replace(/^\[|\]$/g, '');
+/** A client that chooses headers must not replace the broker's. */
+function withoutVia(headers: OutgoingPost['headers']): OutgoingPost['headers'] {
+  return Object.fromEntries(Object.entries(headers).filter(([name]) => name.toLowerCase() !== 'via'));
 }
 
 function readAnswer(

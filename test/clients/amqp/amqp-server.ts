@@ -133,7 +133,12 @@ async function startAlone(options: AmqpServerOptions, log: Log, logged: string[]
     limits: options.limits ?? {},
     leadership: options.leadership ?? UNCONTESTED,
   });
-  const config = v.parse(amqpConfigSchema, { enable: true, port: 0, ...options.config });
+  const config = v.parse(amqpConfigSchema, {
+    enable: true,
+    port: 0,
+    shovelAllow: 'loopback',
+    ...options.config,
+  });
   const { connector, addresses } = await startConnector('amqp', withConnectors({ amqp: config }), {
     broker,
     ...(options.identity && { identity: options.identity }),

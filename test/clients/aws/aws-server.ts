@@ -79,7 +79,12 @@ async function startSingleNode(options: AwsServerOptions): Promise<Served> {
   const clock = options.clock ?? new SystemClock();
   const journal = new MemoryJournal();
   const broker = await openBroker({ journal, clock, log: silentLog });
-  const aws = v.parse(awsConfigSchema, { enable: true, port: 0, ...options.config });
+  const aws = v.parse(awsConfigSchema, {
+    enable: true,
+    port: 0,
+    webhookAllow: 'loopback',
+    ...options.config,
+  });
   const { connector, addresses } = await startConnector('aws', withConnectors({ aws }), {
     broker,
     clock,

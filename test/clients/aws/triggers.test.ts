@@ -279,7 +279,10 @@ describe('an unavailable handler', () => {
       ],
     });
     await vi.waitFor(
-      () => expect(warnings.join()).toContain('Add its host to CONNECTORS_AWS_WEBHOOK_ALLOW'),
+      () =>
+        expect(warnings.join()).toContain(
+          'will wait, because the host is not allowed by CONNECTORS_AWS_WEBHOOK_ALLOW',
+        ),
       EVENTUALLY,
     );
     const url = await queues.create({}, 'orders');
@@ -363,10 +366,6 @@ describe('a trigger', () => {
     [
       { triggers: [{ queue: 'q', url, filterCriteria: { filters: [{ pattern: '{"body":1}' }] } }] },
       /triggers\[0\] \(q\): filterCriteria.filters\[0\].pattern is invalid/,
-    ],
-    [
-      { triggers: [{ queue: 'q', url }], connectors: { aws: { webhookAllow: 'public' } } },
-      /may not call 127.0.0.1. Add the address to CONNECTORS_AWS_WEBHOOK_ALLOW/,
     ],
   ])('stops the start when its configuration is invalid: %j', async (config, error) => {
     await expect(startWithTriggers(config)).rejects.toThrow(error);

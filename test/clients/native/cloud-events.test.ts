@@ -227,7 +227,7 @@ describe('a subscription', () => {
       ...headers,
       origin: 'http://localhost:3000',
     });
-    expect(local.response.headers.get('access-control-allow-origin')).toBe('*');
+    expect(local.response.headers.get('access-control-allow-origin')).toBe('http://localhost:3000');
   });
 
   it('is kept alive, ends when idle, and frees its place', async () => {

@@ -91,7 +91,7 @@ describe.each([
   });
 
   it.each(['http://localhost:3000', LISTED])('serves a page at %s', async (origin) => {
-    const cors = { 'access-control-allow-origin': listener === 'native-rest' ? '*' : origin };
+    const cors = { 'access-control-allow-origin': origin };
     expect(await ask({ ...BROWSER, origin })).toMatchObject({
       status: served,
       headers: served === 101 ? {} : cors,

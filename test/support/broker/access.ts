@@ -17,6 +17,7 @@ import { StrictMode } from '../../../src/core/strict/strict-mode.js';
 import { applyOrFail } from '../../../src/connectors/kit/declaration-steps.js';
 import { RelaxedSettings } from '../../../src/connectors/kit/relaxed-settings.js';
 import { LOCAL_PLACEMENT } from '../../../src/core/ports/placement.js';
+import { NodePorts } from '../../../src/app/serving/own-ports.js';
 
 /** What a connector's context holds when there is no security and no observer. */
 export function openAccess(broker: OwnBroker) {
@@ -51,6 +52,7 @@ export async function startConnector(
       credentialsOf: ({ login }) => new CredentialList(login?.listed(config) ?? []),
       ids: new SystemIds(),
       host: '127.0.0.1',
+      ownPorts: new NodePorts({ config, ids: new SystemIds() }, []),
       strict: new StrictMode(false, host.log),
       relaxed: new RelaxedSettings('', host.log),
       ...host,

@@ -9,6 +9,7 @@ import type { PublishScheduler } from './publish-scheduler.js';
 import type { StrictMode } from '../../../core/strict/strict-mode.js';
 import type { SessionServices } from '../channel/host.js';
 import type { Holder } from '../../../base/memory/holder.js';
+import type { OwnPorts } from '../../../transport/outgoing/own-ports.js';
 
 /** A connection that has logged in, of AMQP 0-9-1 or of a protocol that is translated to it. */
 export interface OpenConnection {
@@ -28,6 +29,8 @@ export interface ConnectionContext extends SessionServices {
   readonly bodies: BodyBudget;
   /** The origins in `BROWSER_ALLOWED_ORIGINS`, if any. */
   readonly browserOrigins?: string | undefined;
+  /** Requests that the broker has sent itself are refused. */
+  readonly ownPorts?: OwnPorts | undefined;
   readonly publishScheduler: PublishScheduler;
   readonly flushes: FlushQueue;
   /** Counters of the connector; connections add to them when they end. */

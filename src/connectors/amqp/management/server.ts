@@ -12,8 +12,8 @@ export function managementConnections(
 
   consolePort?: () => number | undefined,
 ): ApiConnections {
-  const { log, browserOrigins } = api.context;
-  const options = { host, log, browserOrigins, kindOfGet, finishesRequests: true };
+  const { log, browserOrigins, ownPorts } = api.context;
+  const options = { host, log, browserOrigins, ownPorts, kindOfGet, finishesRequests: true };
   const serveApi = lazyApp(log, async () => (await import('./app.js')).managementApp(api));
   return new ApiConnections(options, (request, response) => {
     const isRead = request.method === 'GET' || request.method === 'HEAD';

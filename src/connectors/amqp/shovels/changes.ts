@@ -90,7 +90,7 @@ function withStoredPasswords(value: Table, before: ShovelRecord | undefined): Ta
   });
 }
 
-/** A host name is checked when it is resolved, before each connection. */
+/** A host name is checked before each connection. So is the address in a declared shovel, which has no owner, and waits until its host is allowed. */
 function checkEndpoints(
   { config, topology }: Pick<ConnectionContext, 'config' | 'topology'>,
   plan: ShovelPlan,
@@ -100,8 +100,11 @@ function checkEndpoints(
   for (const { shown, vhost, remote } of [...plan.source.uris, ...plan.destination.uris]) {
     if (remote === undefined && topology.vhosts.known(vhost) === undefined)
       throw new InvalidShovel(`user "${nameOf(owner ?? '')}" may not connect to vhost "${vhost}"`);
-    if (remote !== undefined && isIP(remote.host) > 0 && allow?.allowsAddress(remote.host) !== true)
-      throw new InvalidShovel(`The host of ${shown} is not allowed by CONNECTORS_AMQP_SHOVEL_ALLOW`);
+    if (remote === undefined || owner === undefined) continue;
+    if (isIP(remote.host) > 0 && allow?.allowsAddress(remote.host) !== true)
+      throw new InvalidShovel(
+        `The host of ${shown} is not allowed by CONNECTORS_AMQP_SHOVEL_ALLOW. For this broker, leave out the host: amqp:///vhost`,
+      );
   }
 }
 

@@ -42,17 +42,13 @@ export async function connectRemote(
     ...(isTls && (await tlsOptionsOf(remote))),
     credentials: credentialsOf(remote),
     clientProperties: { connection_name: name },
-    lookup: allowedLookup(allow),
+    lookup: allowedLookup(allow, NOT_ALLOWED),
     timeout: Number(options.connection_timeout ?? SHOVEL_LIMITS.connectMs),
     noDelay: true,
     signal: cut,
   };
   cut.throwIfAborted();
-  try {
-    return await connect(address, socketOptions);
-  } catch (caught) {
-    throw (caught as NodeJS.ErrnoException).code === 'EBLOCKED' ? new Error(NOT_ALLOWED) : caught;
-  }
+  return connect(address, socketOptions);
 }
 
 function credentialsOf({ user, password, options }: RemoteBroker) {

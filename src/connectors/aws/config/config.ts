@@ -153,13 +153,12 @@ export const awsConfigSchema = v.object({
       '`accessKeyId=secretAccessKey,…`. When empty, signatures are not checked and every client is accepted.',
     { secret: true },
   ),
-  webhookAllow: allowListSetting('SNS HTTP and HTTPS subscriptions and EventBridge API destinations'),
-  webhookWarning: inDev(
-    switchSetting(
-      'Warn at start when `CONNECTORS_AWS_WEBHOOK_ALLOW` includes loopback or private addresses.',
-      true,
-    ),
-    false,
+  webhookAllow: allowListSetting(
+    'SNS HTTP and HTTPS subscriptions, EventBridge API destinations, functions and triggers may deliver to',
+  ),
+  webhookWarning: switchSetting(
+    'Warn at start of each declared endpoint or handler that the broker may not call.',
+    true,
   ),
   signQueueDeliveries: inDev(
     switchSetting(

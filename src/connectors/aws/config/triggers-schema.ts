@@ -1,6 +1,4 @@
-import { isIP } from 'node:net';
 import * as v from 'valibot';
-import { parseAllowList } from '../../../transport/outgoing/allow-list.js';
 import { declarationsSetting } from '../../../input/schemas/settings.js';
 import {
   filledList,
@@ -88,30 +86,20 @@ export interface TriggerLists {
   readonly triggers: readonly TriggerSettings[];
 }
 
-/** Errors in the combination of the lists and the allow-list, one line each. Host names are checked when the triggers start. */
-export function triggerProblems({ functions, triggers }: TriggerLists, allowList: string): readonly string[] {
-  const allow = parseAllowList(allowList);
+/** Errors in the combination of the lists, one line each. */
+export function triggerProblems({ functions, triggers }: TriggerLists): readonly string[] {
   const problems: string[] = [];
-  const checkAddress = (place: string, url: string | undefined): void => {
-    const host = url === undefined ? '' : new URL(url).hostname.replace(/^\[|\]$/g, '');
-    if (isIP(host) > 0 && allow?.allowsAddress(host) === false)
-      problems.push(
-        `${place}: the broker may not call ${host}. Add the address to CONNECTORS_AWS_WEBHOOK_ALLOW`,
-      );
-  };
   const names = new Set<string>();
-  for (const [i, { name, endpoint, url }] of functions.entries()) {
+  for (const [i, { name }] of functions.entries()) {
     const place = `functions[${i}] (${name})`;
     if (names.has(name))
       problems.push(`${place}: an earlier function has the same name. Rename or remove one`);
     names.add(name);
-    checkAddress(place, endpoint ?? url);
   }
-  for (const [i, { queue, function: name, url, enabled }] of triggers.entries()) {
+  for (const [i, { queue, function: name }] of triggers.entries()) {
     const place = `triggers[${i}] (${queue})`;
     if (name !== undefined && !names.has(name))
       problems.push(`${place}: there is no function '${name}'. Add it to the list \`functions\``);
-    if (enabled) checkAddress(place, url);
   }
   return problems;
 }

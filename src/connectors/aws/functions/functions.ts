@@ -1,11 +1,9 @@
 import type { ConnectorContext } from '../../kit/connector.js';
-import { parseAllowList } from '../../../transport/outgoing/allow-list.js';
 import { OutgoingHttp } from '../../../transport/outgoing/http-client.js';
 import { functionNameOfArn } from './function-arn.js';
 import { Handler, type HandlerContext, type TriggerCounters } from './handler.js';
 import type { FunctionSettings } from '../config/triggers-schema.js';
-
-const ALLOW_SETTING = 'CONNECTORS_AWS_WEBHOOK_ALLOW';
+import { webhookRules } from '../shared/webhook-rules.js';
 
 /** The configured functions, which triggers, SNS subscriptions and the targets of rules and schedules invoke. */
 export class Functions {
@@ -16,17 +14,14 @@ export class Functions {
   readonly #unnamed = new Map<string, Handler>();
 
   constructor(
-    { clock, log, placement }: ConnectorContext,
+    { clock, log, placement, ownPorts }: ConnectorContext,
     functions: readonly FunctionSettings[],
     allowList: string,
   ) {
-    const allow = parseAllowList(allowList);
-    if (allow === undefined) throw new TypeError(`${ALLOW_SETTING} is not a valid allow-list`);
     // The concurrency limits bound the connections. A lower limit here would make invocations wait while their time runs.
     const http = new OutgoingHttp({
       clock,
-      allow,
-      allowSetting: ALLOW_SETTING,
+      ...webhookRules(allowList, ownPorts),
       connectionsPerHostMax: Infinity,
     });
     this.counters = {
@@ -67,7 +62,7 @@ export class Functions {
     return created;
   }
 
-  /** Warns of each handler whose host is not on the allow-list. */
+  /** Warns of each handler that the broker may not call. */
   checkHosts(): void {
     for (const handler of this.#all()) void this.#checkHost(handler);
   }
@@ -83,13 +78,9 @@ export class Functions {
 
   async #checkHost({ url, label }: Handler): Promise<void> {
     const { http, log } = this.#context;
-    if (await http.refuses(url))
-      log.warn(
-        `The broker may not call a handler, so its messages will wait. Add its host to ${ALLOW_SETTING}`,
-        {
-          handler: label,
-        },
-      );
+    const refusal = await http.refusalOf(url);
+    if (refusal !== undefined)
+      log.warn(`The messages of a handler will wait, because ${refusal}`, { handler: label });
   }
 }
 

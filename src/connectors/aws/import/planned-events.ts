@@ -220,7 +220,10 @@ export class PlannedEvents {
       };
       shaped(destinationDefinition, fields);
       this.#destinations.set(name, fields);
-      this.#host.note(place, `the broker will send matching events to ${new URL(url).host}`);
+      this.#host.note(
+        place,
+        `the broker will send matching events to ${new URL(url).host}, if CONNECTORS_AWS_WEBHOOK_ALLOW allows that host`,
+      );
     });
   }
 

@@ -10,6 +10,7 @@ import type { StrictMode } from '../../../core/strict/strict-mode.js';
 import type { AwsConfig } from '../config/config.js';
 import type { Grants } from '../../../core/access/grants.js';
 import type { RelaxedSettings } from '../../kit/relaxed-settings.js';
+import type { CallRules } from '../../../transport/outgoing/call-rules.js';
 
 /** What every AWS service may use. Each service extends it with its own parts, as `SqsContext` and `SnsContext` do. */
 export interface AwsContext {
@@ -21,6 +22,8 @@ export interface AwsContext {
   readonly placement: Placement;
   readonly events: MessageEvents;
   readonly clients: Clients;
+  /** Whom subscriptions and API destinations may call. */
+  readonly callRules: CallRules;
   readonly clock: Clock;
   readonly ids: IdSource;
   readonly log: Log;

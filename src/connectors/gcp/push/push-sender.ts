@@ -170,7 +170,11 @@ export class PushSender {
     this.#window.failed(pauseCount, services.clock.now());
     // The pause must begin before the message is requeued, or the message would be pushed again at once.
     this.#source.applyWindow();
-    return { kind: 'failed', report, error: postError(outcome) };
+    const error = postError(outcome);
+    // The endpoint has not failed, so the message keeps its attempts. A dead-letter topic without a subscription would lose it.
+    if (outcome.kind === 'failed' && !outcome.allowed)
+      return { kind: 'interrupted', cause: 'unsent', ...(report && { report }), error };
+    return { kind: 'failed', report, error };
   }
 
   /** `late`: the message has waited so long for its turn that its lease might end during the request. */

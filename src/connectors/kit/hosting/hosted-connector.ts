@@ -191,9 +191,9 @@ export class HostedConnector implements Connector {
     await this.#starting;
     await this.#context.routesStarted;
     const { protocol, server } = await this.#load();
-    const { host, browserOrigins, bodies, clock, log } = this.#context;
+    const { host, browserOrigins, ownPorts, bodies, clock, log } = this.#context;
     const open = await loadCode(async () =>
-      protocol.sessionsOf(listener, server.shared, { host, browserOrigins, bodies, clock, log }),
+      protocol.sessionsOf(listener, server.shared, { host, browserOrigins, ownPorts, bodies, clock, log }),
     );
     return (context) => {
       // Only a client that has logged in can store messages, and nobody else may cause a write to the store.

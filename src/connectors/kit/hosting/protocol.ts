@@ -27,7 +27,10 @@ export interface HostedProtocol<Shared = unknown> {
 export type OpenSession = (context: SessionContext) => Session;
 
 /** What an HTTP server on one of the ports needs. */
-export type PortContext = Pick<ConnectorContext, 'host' | 'browserOrigins' | 'bodies' | 'clock' | 'log'>;
+export type PortContext = Pick<
+  ConnectorContext,
+  'host' | 'browserOrigins' | 'ownPorts' | 'bodies' | 'clock' | 'log'
+>;
 
 export interface ServerContext extends Omit<ConnectorContext, 'guestsOf'> {
   readonly ports: HostedPorts;

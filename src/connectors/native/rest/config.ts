@@ -7,6 +7,7 @@ import {
   wholeSetting,
 } from '../../../input/schemas/settings.js';
 import { subBuffSize } from '../config.js';
+import { writtenAs } from '../../../input/files/form.js';
 
 /** Settings of the REST and WebSocket API: `REST_*`. */
 export const restConfigSchema = v.object({
@@ -18,11 +19,12 @@ export const restConfigSchema = v.object({
     'Maximum size of a request or a WebSocket message in bytes. Base64 makes message bodies a third larger.',
   ),
   subBuffSize: subBuffSize(),
-  corsAllowOrigins: commaListSetting(
-    v.string(),
-    'auto',
-    'Comma-separated origins whose web pages may call the REST API (CORS), besides `BROWSER_ALLOWED_ORIGINS`. `*` allows all; ' +
-      'an empty value in the file allows none. `auto` allows all, but on a loopback address only pages from `localhost`.',
+  corsAllowOrigins: v.pipe(
+    v.optional(writtenAs(v.string(), 'comma-list')),
+    v.description(
+      'Comma-separated origins whose web pages may call the REST API (CORS), besides `BROWSER_ALLOWED_ORIGINS`. If it is not set, pages on ' +
+        '`localhost` may too, as on every port. `*` allows all; an empty value in the file allows none. `auto` allows all, but on a loopback address only pages from `localhost`.',
+    ),
   ),
   corsAllowMethods: commaListSetting(
     v.string(),

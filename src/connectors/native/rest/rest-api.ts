@@ -38,6 +38,7 @@ import { acceptWebSocket } from '../../../transport/web-socket/acceptor.js';
 import { inputOf } from '../../../transport/net/connection-input.js';
 import type { CallMetadata } from '../../../transport/grpc/handlers.js';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
+import type { OwnPorts } from '../../../transport/outgoing/own-ports.js';
 
 export interface RestApiOptions {
   readonly api: NativeApi;
@@ -54,6 +55,8 @@ export interface RestApiOptions {
   readonly host: string;
   /** The origins in `BROWSER_ALLOWED_ORIGINS`, if any. */
   readonly browserOrigins?: string | undefined;
+  /** Requests that the broker has sent itself are refused. */
+  readonly ownPorts?: OwnPorts | undefined;
   readonly tls: TlsSource | undefined;
   readonly clock: Clock;
   readonly log: Log;

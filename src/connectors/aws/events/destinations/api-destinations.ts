@@ -1,7 +1,5 @@
-import { isIP } from 'node:net';
 import type { RegistryEntry } from '../../../../core/registry/types.js';
 import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { parseAllowList } from '../../../../transport/outgoing/allow-list.js';
 import { ownerAfterRepeat, ownerFor } from '../../../kit/delivery/run-as-user.js';
 import { FILTERED_LIST } from '../../shared/access/requirements.js';
 import { keyOf } from '../../shared/namespaces.js';
@@ -24,6 +22,7 @@ import { checkEndpoint } from './auth-parameters.js';
 import { connectionArn } from './connections.js';
 import { checkEndpointStrictly } from '../strict-checks.js';
 import type { AwsContext } from '../../shared/context.js';
+import { endpointRefusal } from '../../shared/webhook-rules.js';
 
 const DESTINATIONS_MAX = 3_000;
 const DEFAULT_RATE_PER_SECOND = 300;
@@ -87,7 +86,7 @@ async function store(call: Call, before: Destination | undefined): Promise<objec
   }));
   const key = keyOf(config, name);
   const { key: connection = '', rest: connectionId = '' } = readEventsArn(config, arn) ?? {};
-  checkHost(services, checkEndpoint('InvocationEndpoint', given.endpoint));
+  checkHost(call, checkEndpoint('InvocationEndpoint', given.endpoint));
   if (given.endpoint !== before?.value.endpoint)
     checkEndpointStrictly(call, destinationResource(key), given.endpoint);
   if (connectionOf(services, { connection, connectionId }) === undefined)
@@ -108,12 +107,9 @@ async function store(call: Call, before: Destination | undefined): Promise<objec
 }
 
 /** Refuses an address that may never be called. Host names are checked at each request. */
-function checkHost({ config }: AwsContext, endpoint: string): void {
-  const host = new URL(endpoint).hostname.replace(/^\[|\]$/g, '');
-  if (isIP(host) > 0 && parseAllowList(config.webhookAllow)?.allowsAddress(host) !== true)
-    throw invalid(
-      "Parameter InvocationEndpoint is not valid. Reason: The address is not on the broker's allow-list (CONNECTORS_AWS_WEBHOOK_ALLOW).",
-    );
+function checkHost(call: Call, endpoint: string): void {
+  const refusal = endpointRefusal(call, new URL(endpoint));
+  if (refusal !== undefined) throw invalid(`Parameter InvocationEndpoint is not valid. Reason: ${refusal}.`);
 }
 
 export const createApiDestination = changing('CreateApiDestination', TO_STORE_DESTINATION, (call) =>

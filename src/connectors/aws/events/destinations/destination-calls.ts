@@ -4,7 +4,6 @@ import { realTime } from '../../../../base/clock.js';
 import { tryParseObject } from '../../../../base/json.js';
 import { nameOfKey } from '../../../kit/access/namespaces.js';
 import { pause } from '../../../kit/delivery/pause.js';
-import { parseAllowList } from '../../../../transport/outgoing/allow-list.js';
 import { OutgoingHttp, type PostOutcome } from '../../../../transport/outgoing/http-client.js';
 import {
   DESTINATION_KIND,
@@ -19,7 +18,6 @@ import { reportCall, type Job } from '../../targets/job.js';
 import type { AwsContext } from '../../shared/context.js';
 import { abortedOutcome } from '../../../kit/delivery/outcome.js';
 
-const ALLOW_SETTING = 'CONNECTORS_AWS_WEBHOOK_ALLOW';
 /** AWS waits this long for a response. */
 const TIMEOUT_MS = 5_000;
 const RESPONSE_BYTES_MAX = 1024 * 1024;
@@ -41,19 +39,18 @@ export class DestinationCalls {
   readonly #tokens = new WeakMap<OAuthParameters, Promise<Token | Attempt>>();
   /** The real time before which a destination gets no request. */
   readonly #nextCallAt = new WeakMap<DestinationRecord, number>();
+  /** The destinations whose refusal has been logged. */
+  readonly #refused = new WeakSet<DestinationRecord>();
   /** The leader of a destination's key reserves the times of its requests, so that its rate holds for the whole cluster. */
   readonly #reservations: ServedBy<typeof DESTINATION_TURN>;
 
   constructor(services: AwsContext) {
-    const allow = parseAllowList(services.config.webhookAllow);
-    if (allow === undefined) throw new TypeError(`${ALLOW_SETTING} is not a valid allow-list`);
     this.#services = services;
     this.#reservations = DESTINATION_TURN.serve(services.placement, (key) => this.#reserve(key));
     // The delivery loops bound the connections. A limit here would make requests wait while their time runs.
     this.#http = new OutgoingHttp({
       clock: services.clock,
-      allow,
-      allowSetting: ALLOW_SETTING,
+      ...services.callRules,
       connectionsPerHostMax: Infinity,
     });
   }
@@ -83,6 +80,12 @@ export class DestinationCalls {
     if ('kind' in request) return request;
     const outcome = await this.#send(request, job);
     if (outcome.kind === 'aborted') return abortedOutcome(outcome);
+    if (outcome.kind === 'failed' && !outcome.allowed && !this.#refused.has(destination)) {
+      this.#refused.add(destination);
+      this.#services.log.warn(`An API destination gets no events, because ${outcome.reason}`, {
+        destination: key,
+      });
+    }
     const reason = reportCall(job, outcome);
     if (isSuccess(outcome)) return { kind: 'done' };
     if (oauth !== undefined && outcome.kind === 'answered' && [401, 407].includes(outcome.status))

@@ -42,6 +42,7 @@ import { SUBSCRIPTION_KIND, TOPIC_KIND, type TopicContext, type Topic } from '..
 import { checkSubscriptionStrictly } from '../subscriptions/strict-checks.js';
 import type { SnsContext } from '../context.js';
 import { checkReplayLimit } from '../archive/replays.js';
+import { endpointRefusal } from '../../shared/webhook-rules.js';
 
 const ENDPOINT_CHARS_MAX = 2_048;
 const PENDING = 'pending confirmation';
@@ -255,6 +256,6 @@ function checkUrl(call: Call<SnsContext>, endpoint: string, protocol: string): v
       `Endpoint Reason: must be a valid URL of at most ${ENDPOINT_CHARS_MAX} characters`,
     );
   }
-  const error = call.services.webhooks.endpointProblem(url);
+  const error = endpointRefusal(call, url);
   if (error !== undefined) throw invalidSnsParameter(`Endpoint Reason: ${error}`);
 }

@@ -11,7 +11,7 @@ import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
 export const TOKEN_KIND = 'aws.subscription-token';
 const TOKEN_BYTES = 144;
 /** How long a confirmation token is valid. A subscription that is still pending then is removed. */
-const TOKEN_LIFE_MS = 2 * 24 * 60 * 60 * 1000;
+export const TOKEN_LIFE_MS = 2 * 24 * 60 * 60 * 1000;
 const SWEEP_MS = 10 * 60 * 1000;
 
 /** A token's registry entry. */

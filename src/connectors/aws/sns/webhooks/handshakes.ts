@@ -15,6 +15,7 @@ import type { AwsContext } from '../../shared/context.js';
 import type { TopicContext } from '../topics/topic-registry.js';
 import { endpointOrigin } from '../../../../transport/outgoing/post-events.js';
 import { targetOfQueue, type Target } from '../../../kit/delivery/target-failures.js';
+import { TOKEN_LIFE_MS } from '../subscriptions/tokens.js';
 
 /** A confirmation request that waits to be posted. It is stored as JSON in a message's body. */
 interface Handshake extends Confirmation {
@@ -149,8 +150,9 @@ export class HandshakeQueue implements WebhookQueue {
     };
   }
 
-  waitsWhileBlocked(): boolean {
-    return false;
+  /** A declared subscription asks only once, so its confirmation waits for as long as its token is valid. */
+  waitsWhileBlocked(delivery: Delivery): boolean {
+    return this.#services.clock.now() < delivery.enqueuedAt + TOKEN_LIFE_MS;
   }
 
   /** An undeliverable confirmation is dropped, and its subscription stays unconfirmed. */

@@ -94,8 +94,8 @@ export interface WebhookQueue {
   policy(delivery: Delivery): DeliveryPolicy;
   /** The POST for a stored message. Undefined if the message cannot be posted. */
   post(delivery: Delivery): Post | undefined;
-  /** Whether messages wait while the allow-list refuses the endpoint. Otherwise they are given up. */
-  waitsWhileBlocked(): boolean;
+  /** Whether the message waits while the broker may not call the endpoint. Otherwise it is given up. */
+  waitsWhileBlocked(delivery: Delivery): boolean;
   /** The dead letter for a delivery that is given up. Undefined if there is no dead-letter queue. */
   deadLetter(delivery: Delivery, reason: string): OutgoingMessage | undefined;
 }
@@ -109,6 +109,7 @@ export class WebhookSender {
   readonly #loop: DeliveryLoop<Delivery>;
   /** The Unix time in ms before which a throttled endpoint gets no request. */
   #nextPostAt = 0;
+  #hasWarnedOfRefusal = false;
 
   constructor(context: SenderContext, queue: WebhookQueue, pauseState: PauseState) {
     const { broker, clock } = context;
@@ -211,8 +212,8 @@ export class WebhookSender {
     this.#report('delivered', delivery, details);
     if (result.kind === 'answered' && result.status >= 200 && result.status < 300) return { kind: 'done' };
     const { reason } = details;
-    if (result.kind === 'failed' && !result.allowed && this.#queue.waitsWhileBlocked())
-      return waitOutcome(this.#context, delivery, `${result.reason}; ${UNTIL_ALLOWED}`);
+    if (result.kind === 'failed' && !result.allowed && this.#queue.waitsWhileBlocked(delivery))
+      return this.#waitUntilAllowed(delivery, result.reason);
     const policy = (): RetryDecision => {
       if (isAsync) return this.#retryAsLambda(delivery, reason);
       if (!isTemporary(result))
@@ -223,6 +224,14 @@ export class WebhookSender {
       return { kind: 'retry', delayMs: this.#withJitter(seconds * 1_000) };
     };
     return { kind: 'failed', report: { reason }, policy, error: postError(result) };
+  }
+
+  #waitUntilAllowed(delivery: Delivery, reason: string): Outcome {
+    const { name: endpoint } = this.#queue.describeTarget(delivery);
+    if (!this.#hasWarnedOfRefusal)
+      this.#log('warn', `SNS HTTP deliveries wait, because ${reason}`, { endpoint });
+    this.#hasWarnedOfRefusal = true;
+    return waitOutcome(this.#context, delivery, `${reason}; ${UNTIL_ALLOWED}`);
   }
 
   #retryAsLambda({ receiveCount }: Delivery, reason: string): RetryDecision {

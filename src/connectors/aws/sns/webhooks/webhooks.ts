@@ -2,12 +2,9 @@ import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
 import type { Worker } from '../../../kit/delivery/worker-kind.js';
 import { NEVER_PAUSED, type PauseState } from '../../../kit/delivery/run-as-user.js';
 import { Supervisor } from '../../../kit/delivery/supervisor.js';
-import { isIP } from 'node:net';
 import type { ChannelName } from '../../../../core/channel-name.js';
 import type { OutgoingMessage } from '../../../../core/message.js';
 import type { Delivery } from '../../../../core/queue-types.js';
-import { parseAllowList } from '../../../../transport/outgoing/allow-list.js';
-import type { AllowList } from '../../../../transport/outgoing/allow-list.js';
 import { OutgoingHttp } from '../../../../transport/outgoing/http-client.js';
 import { markInternal } from '../../shared/access/internal-queues.js';
 import { SNS_PREFIX, deliveryChannel, topicArn, HANDSHAKE_CHANNEL } from '../../shared/names.js';
@@ -49,7 +46,6 @@ export class Webhooks {
   /** Confirmations belong to changes of subscriptions, so one sender on the controller's leader posts them all. */
   readonly confirmations: Supervisor<HandshakeQueue>;
   readonly #services: WebhookContext;
-  readonly #allow: AllowList;
   readonly #http: OutgoingHttp;
   readonly #context: SenderContext;
   /** False until a confirmation may be waiting. Its sender would create the queue, which most brokers never need. */
@@ -57,15 +53,11 @@ export class Webhooks {
   readonly counters: WebhookCounters = { posts: 0, retries: 0, deadLettered: 0, dropped: 0 };
 
   constructor(services: WebhookContext) {
-    const { broker, clock, ids, log, config } = services;
+    const { broker, clock, ids, log, callRules } = services;
     this.#services = services;
-    const allow = parseAllowList(config.webhookAllow);
-    if (allow === undefined) throw new TypeError('CONNECTORS_AWS_WEBHOOK_ALLOW is not a valid allow-list');
-    this.#allow = allow;
     this.#http = new OutgoingHttp({
       clock,
-      allow,
-      allowSetting: 'CONNECTORS_AWS_WEBHOOK_ALLOW',
+      ...callRules,
       connectionsPerHostMax: CONNECTIONS_PER_HOST_MAX,
     });
     this.#context = {
@@ -120,14 +112,6 @@ export class Webhooks {
     await storeHandshake(this.#services, record, about);
     this.#hasConfirmations = true;
     this.confirmations.review(HANDSHAKE_CHANNEL);
-  }
-
-  /** Why an endpoint may never be called, or undefined if it may. Host names are checked later, at each request. */
-  endpointProblem(url: URL): string | undefined {
-    const host = url.hostname.replace(/^\[|\]$/g, '');
-    return isIP(host) > 0 && !this.#allow.allowsAddress(host)
-      ? "the address is not on the broker's allow-list (CONNECTORS_AWS_WEBHOOK_ALLOW)"
-      : undefined;
   }
 
   /** After a reset, aborts the notifications in flight and starts new senders, because their queues may have been deleted. */

@@ -65,8 +65,13 @@ export class ExternalSource implements SchemaSource {
     this.#context = contextNamed(unescape(/\/contexts\/([^/]+)\/?$/.exec(settings.url)?.[1] ?? ''));
     this.#clock = clock;
     // The operator has chosen the only host, and the client follows no redirect to another one.
-    const allow = { allowsName: () => true, allowsAddress: () => true, reachesInside: true };
-    this.#http = new OutgoingHttp({ clock, allow, connectionsPerHostMax: EXTERNAL_LIMITS.connections });
+    const allow = { allowsName: () => true, allowsAddress: () => true };
+    this.#http = new OutgoingHttp({
+      clock,
+      allow,
+      ownPorts: undefined,
+      connectionsPerHostMax: EXTERNAL_LIMITS.connections,
+    });
   }
 
   schemaById(id: number): Promise<Schema | undefined> {
