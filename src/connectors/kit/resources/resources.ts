@@ -121,7 +121,7 @@ export interface Resource {
   };
   /** Of a resource that delivers on a user's behalf. */
   readonly runAsUser?: () => RunAsUser | undefined;
-  /** Of a route or a shovel, which checks its owner's rights itself: that principal. */
+  /** Of a route or a shovel, which checks its owner's rights itself: that owner. See `ownerOf`. */
   readonly owner?: string | undefined;
   /** Of a resource that sends by itself at set times: the next few after `now`, in Unix ms. */
   readonly nextTimes?: (now: number) => readonly number[];
