@@ -3,6 +3,7 @@ import { readValue } from '../ops/config/read-value.js';
 import { valuesSource, type Source } from '../ops/config/source.js';
 import { bindsLoopback, requiresClientCertificates } from '../ops/security/exposure.js';
 import { givenValue } from './profile.js';
+import { DESCRIPTORS } from './serving/connectors.js';
 import { SETTINGS } from './settings.js';
 
 /** The keys of the settings of which any one turns logins on. */
@@ -31,12 +32,17 @@ export function withImpliedDefaults(
     ([switchKey]) => [switchKey, true] as const,
   );
   const sources = [...given, valuesSource('default', new Map(switches)), ...defaults];
-  // `dev` has a default of its own for Kafka's authorizer.
-  const authorizer = isFilled(given, 'connectors.kafka.acls')
-    ? [['connectors.kafka.authorizer', true] as const]
-    : [];
-  sources.push(valuesSource('default', new Map(authorizer)), valuesSource('default', loginDefaults(sources)));
+  sources.push(
+    valuesSource('default', connectorSwitches(given)),
+    valuesSource('default', loginDefaults(sources)),
+  );
   return [...sources, valuesSource('default', loopbackDefaults(sources))];
+}
+
+/** These rank below a profile, which may leave a protocol's own guard off. */
+function connectorSwitches(given: readonly Source[]): ReadonlyMap<string, unknown> {
+  const guards = DESCRIPTORS.flatMap(({ guardSwitches = {} }) => Object.entries(guardSwitches));
+  return new Map(guards.filter(([, guardKey]) => isFilled(given, guardKey)).map(([key]) => [key, true]));
 }
 
 function loopbackDefaults(sources: readonly Source[]): ReadonlyMap<string, unknown> {

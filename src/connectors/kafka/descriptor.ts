@@ -111,6 +111,7 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
     prefix: 'KAFKA_',
     load: async () => (await import('./images/read-variables.js')).readImageVariables,
   },
+  guardSwitches: { 'connectors.kafka.authorizer': 'connectors.kafka.acls' },
   login: {
     listed: ({ connectors }) => connectors.kafka.users,
     listKeys: ['connectors.kafka.users'],

@@ -65,6 +65,8 @@ export interface ConnectorDescriptor<
   readonly clientExample: ClientExample;
   /** Settings by key that suit a new installation better than their defaults. `polymq secure` writes them. */
   readonly recommended?: Readonly<Record<string, unknown>>;
+  /** By the key of a switch: the key of the setting that turns it on when it is filled, unless the profile has a default for the switch. */
+  readonly guardSwitches?: Readonly<Record<string, string>>;
   /** Settings by key that `polymq cluster init` writes. */
   readonly recommendedInCluster?: Readonly<Record<string, string>>;
   /** The key of the setting in which each node of a cluster names its own host. `polymq cluster init` writes it. */
