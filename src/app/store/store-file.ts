@@ -1,7 +1,7 @@
 import { constants, createReadStream } from 'node:fs';
 import { access, stat } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
-import { writeNewFile } from '../../base/files/durable.js';
+import { PRIVATE_FILE, writeNewFile } from '../../base/files/durable.js';
 import { BrokerError } from '../../core/errors.js';
 import type { PortableStats, PortableItem } from '../../core/recovery/portable.js';
 
@@ -26,7 +26,7 @@ export function writeStoreFile(
   path: string,
   items: AsyncGenerator<PortableItem, PortableStats>,
 ): Promise<PortableStats> {
-  return writeNewFile(path, 0o600, async (file) => {
+  return writeNewFile(path, PRIVATE_FILE, async (file) => {
     await file.appendFile(MAGIC);
     const unwritten: Buffer[] = [];
     for (let frames = 0, bytes = 0, writes = 0; ; frames++) {

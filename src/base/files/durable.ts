@@ -4,6 +4,10 @@ import fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { codeOf, retryWhileBusy, SYNC_UNSUPPORTED, syncDirectory } from './platform.js';
 
+/** The modes of what holds messages or secrets: only the owner may read it. */
+export const PRIVATE_FILE = 0o600;
+export const PRIVATE_FOLDER = 0o700;
+
 /**
  * Creates a file, which gets its name only when it is complete and synced. Rejects with `EEXIST` if the name is taken.
  * A failure leaves nothing behind, and a crash at most a `.partial` file.

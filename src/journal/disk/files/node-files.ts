@@ -1,5 +1,5 @@
 import fs from 'node:fs';
-import { makeDirectory } from '../../../base/files/durable.js';
+import { makeDirectory, PRIVATE_FILE, PRIVATE_FOLDER } from '../../../base/files/durable.js';
 import { retryWhileBusy, syncDirectory } from '../../../base/files/platform.js';
 import { spaceOf } from './free-space.js';
 import { lockDirectory } from '../lock/lock.js';
@@ -15,7 +15,7 @@ const DSYNC = process.platform === 'linux' ? fs.constants.O_DSYNC : 0;
 /** The machine's file system. */
 export const nodeFiles: FileLayer = {
   makeDirectory: async (path) => {
-    await makeDirectory(path);
+    await makeDirectory(path, PRIVATE_FOLDER);
   },
   list: (directory) => fs.promises.readdir(directory),
   open,
@@ -138,7 +138,7 @@ function remaining(buffers: readonly Uint8Array[], count: number): readonly Uint
 
 function openFd(path: string, flags: number): Promise<number> {
   return new Promise((resolve, reject) => {
-    fs.open(path, flags, 0o640, (error, fd) => (error === null ? resolve(fd) : reject(error)));
+    fs.open(path, flags, PRIVATE_FILE, (error, fd) => (error === null ? resolve(fd) : reject(error)));
   });
 }
 

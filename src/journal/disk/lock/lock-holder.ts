@@ -33,10 +33,11 @@ export async function writeBeat(path: string, count: number): Promise<void> {
 
 /** Undefined when the lock was released, was replaced by a later one, or was not fully written before the machine went down. */
 export async function readHolder(path: string): Promise<Holder | undefined> {
-  const text = await fs.readFile(path, 'utf8').catch((error: unknown) => {
-    // A lock file that cannot be read may well have a holder.
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-    return '';
+  const text = await fs.readFile(path, 'utf8').catch(async (error: unknown) => {
+    const { code } = error as NodeJS.ErrnoException;
+    // A lock file that cannot be read may well have a holder, unless it is empty, as after a command that root has run.
+    if (code === 'ENOENT' || (code === 'EACCES' && (await fs.stat(path)).size === 0)) return '';
+    throw error;
   });
   try {
     const holder = JSON.parse(text) as Holder;

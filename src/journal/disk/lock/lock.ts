@@ -10,6 +10,7 @@ import { isAlive, lockFileText, readHolder, writeBeat, type Holder, type Pause }
 import { Lease } from './lock-lease.js';
 import { isListening, listenInStore, type LockSocket } from './lock-socket.js';
 import { ownIdentity, stateOf } from './process-identity.js';
+import { PRIVATE_FILE } from '../../../base/files/durable.js';
 
 /** Attempts to take over from a dead holder. Each round is won by one of the contenders. */
 const ROUNDS_MAX = 100;
@@ -73,7 +74,9 @@ async function take(
   const server = await listenInStore(directory, `${own}.socket`);
   const temporary = join(directory, own + TEMPORARY_SUFFIX);
   try {
-    await fs.writeFile(temporary, lockFileText(await ownIdentity(), server && `${own}.socket`));
+    await fs.writeFile(temporary, lockFileText(await ownIdentity(), server && `${own}.socket`), {
+      mode: PRIVATE_FILE,
+    });
     // Unlike a rename this fails when the name exists, and unlike a create it shows the content at once.
     await fs.link(temporary, path);
   } catch (error) {
