@@ -78,8 +78,16 @@ function openListeners(
   config: Config,
   tls: { readonly allowPlain: boolean } | undefined,
 ): readonly (ListenerDescription & { readonly descriptor: Descriptor })[] {
+  // `dev` opens every protocol unasked, on a machine that may run one of the products that it replaces.
+  const maySkip = config.profile === 'dev';
   const isOpen = { only: tls !== undefined, never: tls?.allowPlain ?? true };
   return enabledConnectors(config)
-    .flatMap((descriptor) => listenersOf(descriptor, config).map((one) => ({ ...one, descriptor })))
+    .flatMap((descriptor) =>
+      listenersOf(descriptor, config).map((one) => ({
+        ...one,
+        yieldsPort: maySkip && one.yieldsPort === true,
+        descriptor,
+      })),
+    )
     .filter((one) => one.isEnabled !== false && (one.tls === undefined || isOpen[one.tls]));
 }

@@ -77,7 +77,7 @@ const kafka = v.object({
   ),
   listeners: declarationsSetting(
     listenerDefinition,
-    'Ports to open in place of the two default ones, each with its own security protocol and advertised address. One without a `protocol` asks for a login when the default ports would, and has TLS with `tls: true`. An `optional` one stays closed if its port is taken. One with SASL and `knownUsersOnly` admits nobody while there are no users. If `port` or `tlsPort` is set, it moves the first listener without or with TLS.',
+    'Ports to open in place of the two default ones, each with its own security protocol and advertised address. One without a `protocol` asks for a login when the default ports would, and has TLS with `tls: true`. In `dev`, an `optional` one stays closed if its port is taken. One with SASL and `knownUsersOnly` admits nobody while there are no users. If `port` or `tlsPort` is set, it moves the first listener without or with TLS.',
   ),
   nodeId: wholeSetting([0, 2 ** 31 - 1], 1, 'The broker id that a single node reports.'),
   // The default is the Base64 of `polymq-kafka-id!`, because Kafka's tools expect 16 bytes.

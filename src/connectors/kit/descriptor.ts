@@ -210,10 +210,7 @@ export interface ListenerDescription {
   readonly port: number;
   /** The environment variable that sets the port, for error messages. */
   readonly variable: string;
-  /**
-   * If the port is taken, the listener stays closed with a warning and the broker starts. That is for the default port of a protocol
-   * that earlier releases did not open; see `portOrDefault`.
-   */
+  /** In `dev`, the listener stays closed with a warning if the port is taken. That is for a port that the user has not chosen; see `portOrDefault`. */
   readonly yieldsPort?: boolean;
   /** Default: true. */
   readonly isEnabled?: boolean;
@@ -238,7 +235,7 @@ export interface ListenerDescription {
 export interface SharedListener extends Pick<ListenerDescription, 'name' | 'title'> {
   /** The name of the other connector's listener. */
   readonly on: string;
-  /** If the port has this number and is taken, this listener stays closed with a warning. */
+  /** If the port has this number and is taken, this listener stays closed with a warning in `dev`. */
   readonly defaultPort: number;
   /** In Latin-1. */
   readonly firstBytes: readonly string[];

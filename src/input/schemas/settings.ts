@@ -131,9 +131,9 @@ export function portSetting(fallback: number, description: string) {
   return wholeSetting([0, 65_535], fallback, description);
 }
 
-/** A TCP port whose default gives way to other programs. It has no value unless the user sets one; see `portOrDefault`. */
+/** A TCP port whose default gives way to other programs in `dev`. It has no value unless the user sets one; see `portOrDefault`. */
 export function optionalPortSetting(defaultPort: number, description: string) {
-  const rule = `If it is not set, port ${defaultPort} is used, or the listener stays closed if that port is taken.`;
+  const rule = `If it is not set, port ${defaultPort} is used, and \`dev\` leaves the listener closed if that port is taken.`;
   return v.pipe(v.optional(whole(0, 65_535)), v.description(`${description} ${rule}`));
 }
 

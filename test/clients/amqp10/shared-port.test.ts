@@ -74,8 +74,11 @@ describe("AMQP's port", () => {
     expect(await listenersOfConnections(running)).toEqual(['service-bus-amqp']);
   });
 
-  it('is then given up only if it is the default one', async () => {
-    const config = configFrom({ connectors: { amqp: { enable: false }, serviceBus: { enable: true } } });
+  it('is then given up only in dev, and only if it is the default one', async () => {
+    const config = configFrom({
+      profile: 'dev',
+      connectors: { amqp: { enable: false }, serviceBus: { enable: true } },
+    });
     const plan = plannedListeners(config, undefined).find(({ name }) => name === 'service-bus-amqp');
     expect(plan).toMatchObject({ port: 5672, yieldsPort: true, variable: 'CONNECTORS_AMQP_PORT' });
     const blocker = createServer().listen(0, '127.0.0.1');

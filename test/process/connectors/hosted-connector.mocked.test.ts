@@ -92,17 +92,37 @@ describe("a new protocol's port", () => {
     return (server.address() as { port: number }).port;
   }
 
-  it('stays closed with a warning if another program has the default', async () => {
+  /** With only this connector. */
+  function startDev(more: ConfigOverrides, options: StartOptions = {}) {
+    const off = { enable: false };
+    const others = { aws: off, gcp: off, amqp: off, amqp10: off, kafka: off, mqtt: off, serviceBus: off };
+    const connectors = { ...others, lines: { enable: true } };
+    return start({}, { profile: 'dev', grpc: off, rest: off, connectors, ...more }, options);
+  }
+
+  it('stops the start if another program has the default', async () => {
+    defaults.port = await takenPort();
+    await expect(start({ port: undefined })).rejects.toThrow(/already in use.*CONNECTORS_LINES_PORT/);
+  });
+
+  it('stops the start if another listener is set to its default', async () => {
+    defaults.port = await freePort();
+    await expect(start({ port: undefined }, { api: { port: defaults.port } })).rejects.toThrow(
+      `CONNECTORS_LINES_PORT: port ${defaults.port} is already used by API_PORT`,
+    );
+  });
+
+  it('stays closed with a warning in dev if another program has the default', async () => {
     defaults.port = await takenPort();
     const log = warningLog();
-    const running = await start({ port: undefined }, {}, { log });
+    const running = await startDev({}, { log });
     expect(running.addresses.map(({ name }) => name)).not.toContain('lines');
     expect(log.lines.join()).toContain(`default port ${defaults.port} is in use. Set CONNECTORS_LINES_PORT`);
   });
 
-  it('leaves its default to an older listener that is set to it', async () => {
+  it('leaves its default in dev to another listener that is set to it', async () => {
     defaults.port = await freePort();
-    const running = await start({ port: undefined }, { api: { port: defaults.port } });
+    const running = await startDev({ api: { port: defaults.port } });
     expect(running.addresses.filter(({ port }) => port === defaults.port)).toMatchObject([{ name: 'api' }]);
   });
 

@@ -51,7 +51,7 @@ export const registrySettings = {
     v.pipe(
       v.optional(whole(0, 65_535)),
       v.description(
-        `Port of the schema registry. Setting it turns the registry on. If it is not set, an enabled registry uses port ${DEFAULT_REGISTRY_PORT}, or stays closed if that port is taken.`,
+        `Port of the schema registry. Setting it turns the registry on. If it is not set, an enabled registry uses port ${DEFAULT_REGISTRY_PORT}.`,
       ),
     ),
     0,

@@ -18,7 +18,7 @@ describe('the port', () => {
   it.each([
     [{}, undefined],
     [{ [PORT]: '8081' }, { port: 8081, yieldsPort: false }],
-    [{ [ENABLE]: 'true' }, { port: 8081, yieldsPort: true }],
+    [{ [ENABLE]: 'true' }, { port: 8081, yieldsPort: false }],
     [{ POLYMQ_PROFILE: 'dev' }, { port: 0, yieldsPort: false }],
     [
       { POLYMQ_PROFILE: 'dev', [PORT]: '8081' },
