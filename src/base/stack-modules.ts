@@ -8,6 +8,8 @@ type ModuleStart = readonly [line: number, module: string];
 const MODULE_COMMENT = /^\/\/ (\S+)\.[cm]?js$/;
 const chunks = new Map<string, readonly ModuleStart[]>();
 
+/** Not the start of the process, which `npm start` may have followed with a build. */
+const LOADED_AT = Date.now();
 const ROOT = new URL('..', import.meta.url);
 const FILE_AND_LINE = /^(.+)\.[jt]s:(\d+):\d+\)?$/;
 
@@ -41,7 +43,7 @@ function readModuleStarts(chunk: string): readonly ModuleStart[] {
   const file = new URL(`${chunk}.js`, ROOT);
   try {
     // An installation has replaced the code that is running.
-    if (statSync(file).ctimeMs > performance.timeOrigin) return [];
+    if (statSync(file).ctimeMs > LOADED_AT) return [];
     return readFileSync(file, 'latin1')
       .split('\n')
       .flatMap((text, index) => {

@@ -1,7 +1,7 @@
 /**
  * Keeps users' groups apart in a store that clients have used without isolation. Such a store does not say who has shared a group, and
  * giving each user a group of its own would deliver every message to each of them. So a group keeps its name there, and belongs to the
- * first user who joins it. See ADR-0111.
+ * first user who joins it. See ADR-0110.
  */
 import { createHash } from 'node:crypto';
 import type { Broker } from '../broker-api.js';
