@@ -144,7 +144,7 @@ const shareGroupsHoldTheirRecords: Invariant = async ({ broker, model }) => {
 const nodesKnowTheQuota: Invariant = async ({ broker, model }) => {
   if (model.cappedStores === 0) return undefined;
   for (const port of new Set([broker.controller.port('api'), broker.port('api')])) {
-    const page = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+    const page = await broker.metricsAt(port);
     const used = Number(
       new RegExp(`storage_quota_used_bytes\\{.*"${QUOTA.name}".*\\} (\\S+)`).exec(page)?.[1],
     );

@@ -290,13 +290,18 @@ export class Broker {
     for (const name of queues) await this.api('DELETE', `/queues/${name}?force=true`);
   }
 
+  /** With logins, the metrics need one too. */
+  async metricsAt(port: number): Promise<string> {
+    return (
+      await fetch(`http://127.0.0.1:${port}/metrics`, { headers: bearerHeaders(this.#operator) })
+    ).text();
+  }
+
   /** The messages on their way from one partition to another. */
   async countOutbox(): Promise<number> {
     if (!this.setup.isCluster) return 0;
     // The admin API has these counts only as of each node's last heartbeat.
-    const pages = await Promise.all(
-      this.#nodes.map(async (node) => (await fetch(`http://127.0.0.1:${node.port('api')}/metrics`)).text()),
-    );
+    const pages = await Promise.all(this.#nodes.map((node) => this.metricsAt(node.port('api'))));
     const counts = [...pages.join('\n').matchAll(/^polymq_\w*partition_outbox_messages\S* (\d+)/gm)];
     if (counts.length !== PARTITIONS)
       throw new Error(`${counts.length} of ${PARTITIONS} partitions report their outbox`);
