@@ -96,7 +96,15 @@ const WARNED: readonly (readonly [text: string, values: Values])[] = [
   ["Kafka's internal topics", { 'connectors.kafka.topics': ['__consumer_offsets'] }],
   ['MQTT refuses all publishes', { 'connectors.mqtt.exchange': 'missing' }],
   ['No spans are exported', { 'otel.exporterOtlpEndpoint': 'collector' }],
-  ['CONNECTORS_AWS_WEBHOOK_ALLOW', { 'connectors.aws.webhookAllow': '*' }],
+  [
+    'CONNECTORS_AWS_WEBHOOK_ALLOW',
+    {
+      'connectors.aws.webhookAllow': 'private',
+      'connectors.aws.apiDestinations': [
+        { name: 'crm', url: 'http://127.0.0.1:1/', auth: { apiKey: { name: 'x-key', value: 'v' } } },
+      ],
+    },
+  ],
 ];
 
 function namesOf(key: string): RegExp {

@@ -49,7 +49,7 @@ const PLANTS: readonly (readonly [after: RegExp, code: string])[] = [
 registerHooks({
   load(url, context, nextLoad) {
     const loaded = nextLoad(url, context);
-    if (!/\/(dist|src)\//.test(url) || url.includes('/node_modules/') || loaded.source == null) return loaded;
+    if (!/\/(dist|src)\//.test(url) || url.includes('/node_modules/') || !loaded.source) return loaded;
     const source = PLANTS.reduce(
       (text, [after, code]) =>
         text.replace(new RegExp(after, 'g'), (found) => found + code.replaceAll('\n', ' ')),
