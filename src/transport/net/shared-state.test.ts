@@ -35,6 +35,7 @@ it.each([
 it.each([
   ['in the core', thrownIn([QUEUES, SESSION, CATCHER])],
   ['in the journal', thrownIn(['journal/disk/write/writer', SESSION])],
+  ["in a connector's store", thrownIn(['connectors/mqtt/store/writer', SESSION])],
   ['in the cluster', thrownIn(['cluster/remote/link', SESSION])],
   ['in a callback of the core', thrownIn([SESSION, QUEUES, SESSION])],
   ['that is a refusal within a callback of the core', thrownIn([QUEUES, SESSION, QUEUES], refusal())],

@@ -9,10 +9,12 @@ const SHARED_STATE = [
   'base/body-budget',
   'base/fair-scheduler',
   'connectors/kit/delivery/',
-  'connectors/mqtt/store/',
   'ops/routes/',
   UNKNOWN_MODULE,
 ];
+
+/** The same for a connector that keeps its state in a folder of this name. */
+const CONNECTOR_STORE = /^connectors\/[^/]+\/store\//;
 
 /** The module that catches a connection's errors. What has called it is not interrupted. */
 const CATCHER = 'transport/net/connection-scope';
@@ -54,5 +56,5 @@ function isRefusal(error: Error): boolean {
 }
 
 function isShared(module: string): boolean {
-  return SHARED_STATE.some((start) => module.startsWith(start));
+  return CONNECTOR_STORE.test(module) || SHARED_STATE.some((start) => module.startsWith(start));
 }
