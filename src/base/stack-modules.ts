@@ -10,7 +10,8 @@ const chunks = new Map<string, readonly ModuleStart[]>();
 
 /** Not the start of the process, which `npm start` may have followed with a build. */
 const LOADED_AT = Date.now();
-const ROOT = new URL('..', import.meta.url);
+/** The folder of Polymq's modules: `src/` or `dist/`. */
+export const ROOT = new URL('..', import.meta.url);
 const FILE_AND_LINE = /^(.+)\.[jt]s:(\d+):\d+\)?$/;
 
 /** Stands for the frames that V8 has left out, and for a frame in a chunk that cannot be read. */

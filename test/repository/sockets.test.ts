@@ -25,6 +25,22 @@ it('only ConnectionInput pauses a connection, resumes it, or puts bytes back', (
   ]);
 });
 
+it("the listeners of a client's connection are added with eventsOf, which runs them in its scope", () => {
+  const unscoped =
+    /(socket|stream|response)( as \w+\))?\.(on|once|addListener|prepend\w*Listener)\((?!'error', \(\) => undefined\)[;.](?!on))/i;
+  expect(
+    filesWith(unscoped).filter((file) => /^(connectors|transport|ops|app\/cluster\/standby)\//.test(file)),
+  ).toEqual([
+    // Its requests to the leader.
+    'app/cluster/standby/api.ts',
+    'connectors/aws/other-services/upstream.ts',
+    // An object of its own, whose events come from a scoped listener.
+    'connectors/native/cloud-events/endpoints.ts',
+    'transport/net/connection-scope.ts',
+    'transport/outgoing/http-client.ts',
+  ]);
+});
+
 it('output for clients goes through writeOutput, which charges it', () => {
   const writers = filesWith(/(socket|stream)\??\.write\(/i);
   expect(writers.filter((file) => /^(connectors|transport)\//.test(file))).toEqual([

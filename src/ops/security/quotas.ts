@@ -14,6 +14,7 @@ import type { Broker } from '../../core/broker-api.js';
 import { hasQuotas, type QuotasConfig } from '../config/quotas.js';
 import { ByteRateTable, type ByteLimit } from './byte-rates.js';
 import { RecentRefusals } from './recent-refusals.js';
+import { eventsOf } from '../../transport/net/connection-scope.js';
 
 /** A user who has been idle may send this much time's worth at once. */
 const BURST_MS = 1_000;
@@ -173,7 +174,7 @@ export class UserQuotas implements Quotas {
     this.#sockets.set(user, sockets.add(socket));
     const users = this.#usersOfSockets.get(socket) ?? [];
     this.#usersOfSockets.set(socket, users);
-    if (users.push(user) === 1) socket.once('close', () => this.#release(socket, users));
+    if (users.push(user) === 1) eventsOf(socket).once('close', () => this.#release(socket, users));
     this.#release(socket, users.splice(0, users.length - USERS_PER_CONNECTION_MAX));
   }
 

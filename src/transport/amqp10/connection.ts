@@ -25,6 +25,7 @@ import { TransactionParts } from './transaction-parts.js';
 import { inputOf, type ConnectionInput } from '../net/connection-input.js';
 import { PublishLedger } from '../publishes/publish-ledger.js';
 import { reportConnectionFailure } from '../net/connection-failures.js';
+import { eventsOf } from '../net/connection-scope.js';
 
 /** The time for a client to read the `close` and end its side of the stream. */
 const LINGER_MS = 2_000;
@@ -113,14 +114,14 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
     const { handshakeMs } = this.limits;
     const description = `The connection was not opened within ${handshakeMs} ms`;
     this.#timers.push(peerTimeout(this.#clock, handshakeMs, () => this.#force(description)));
-    stream.on('data', (chunk: Buffer) => this.#onData(chunk));
-    stream.on('drain', () => {
+    eventsOf(stream).on('data', (chunk: Buffer) => this.#onData(chunk));
+    eventsOf(stream).on('drain', () => {
       this.#input.set('unread-output', false);
       this.output.onDrain();
     });
-    stream.on('end', () => this.#afterInput(() => this.#finish(undefined)));
-    stream.on('error', () => this.destroy());
-    stream.on('close', () => this.destroy());
+    eventsOf(stream).on('end', () => this.#afterInput(() => this.#finish(undefined)));
+    eventsOf(stream).on('error', () => this.destroy());
+    eventsOf(stream).on('close', () => this.destroy());
     if (stream.destroyed) queueMicrotask(() => this.destroy());
   }
 

@@ -16,7 +16,7 @@ import type { TlsSource } from '../net/tls-gate.js';
 import { inputOf } from '../net/connection-input.js';
 import { ChargedResponse } from './charged-response.js';
 import { isWebSocketHandshake, serveUpgrades } from './upgrades.js';
-import { scopeOf } from '../net/connection-scope.js';
+import { joinScope, scopeOf } from '../net/connection-scope.js';
 
 const HTTP_LIMITS = {
   headersTimeout: DEFAULT_HTTP_LIMITS.headersTimeoutMs,
@@ -46,6 +46,7 @@ export class ApiConnections {
     // Node's server reads the socket without its events.
     const guarded: RequestListener = (request, response) =>
       scopeOf(request.socket).run(() => {
+        joinScope(response, request.socket);
         if (options.finishesRequests === true) this.#responses.set(request.socket, response);
         guard(headRequestOf(request, response));
         if (!response.headersSent) serve(request, response);

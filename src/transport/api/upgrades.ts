@@ -1,6 +1,7 @@
 /** WebSockets on one path of Node's HTTP server. */
 import { ServerResponse, type IncomingMessage, type RequestListener, type Server } from 'node:http';
 import type { Socket } from 'node:net';
+import { eventsOf } from '../net/connection-scope.js';
 
 /** Whether the request's socket is no longer read as HTTP. */
 export function isUpgrade(request: IncomingMessage): boolean {
@@ -20,7 +21,7 @@ export function isWebSocketHandshake({ url, headers }: IncomingMessage, path: st
 export function serveUpgrades(server: Server, serve: RequestListener): void {
   server.on('upgrade', (request: IncomingMessage, socket: Socket) => {
     // The server has removed its own listener.
-    socket.on('error', () => socket.destroy());
+    eventsOf(socket).on('error', () => socket.destroy());
     const response = new ServerResponse(request);
     response.shouldKeepAlive = false;
     try {
@@ -30,7 +31,7 @@ export function serveUpgrades(server: Server, serve: RequestListener): void {
       socket.destroy();
       return;
     }
-    response.once('finish', () => socket.destroySoon());
+    eventsOf(response).once('finish', () => socket.destroySoon());
     serve(request, response);
   });
 }

@@ -14,7 +14,7 @@ import type { PeerConnection } from '../net/tcp-listener.js';
 import { peerNameOf, type TlsSource } from '../net/tls-gate.js';
 import type { OversizeCall } from './context.js';
 import { inputOf } from '../net/connection-input.js';
-import { scopeOf } from '../net/connection-scope.js';
+import { eventsOf, scopeOf } from '../net/connection-scope.js';
 
 /** The limits of a gRPC listener. Those of each connection are in `HTTP2_LIMITS`. */
 const GRPC_LIMITS = {
@@ -93,7 +93,7 @@ export class GrpcConnections {
     this.#sockets.set(socket, undefined);
     // Connection resets are normal. The `close` event that follows does the clean-up.
     socket.on('error', () => undefined);
-    socket.once('close', () => this.#onClose(socket));
+    eventsOf(socket).once('close', () => this.#onClose(socket));
     this.#detectProtocol(socket);
     return { drain: () => this.#drainSocket(socket), destroy: () => void socket.destroy() };
   }
@@ -123,8 +123,8 @@ export class GrpcConnections {
       if (greeting.kind === 'http2') this.#serve(socket, greeting.rest);
       else this.#refuse(socket, greeting.bytes);
     };
-    socket.on('data', read);
-    socket.once('close', () => timer.cancel());
+    eventsOf(socket).on('data', read);
+    eventsOf(socket).once('close', () => timer.cancel());
   }
 
   #serve(socket: Socket, rest: Buffer): void {
@@ -132,7 +132,7 @@ export class GrpcConnections {
     const open = this.server.connection(socket, peerNameOf(socket, this.#options.tls));
     const connection = new Http2Connection({ socket, limits: HTTP2_LIMITS, clock, log, open });
     this.#sockets.set(socket, connection);
-    socket.on('data', (chunk: Buffer) => connection.read(chunk));
+    eventsOf(socket).on('data', (chunk: Buffer) => connection.read(chunk));
     if (rest.length > 0) connection.read(rest);
   }
 

@@ -9,6 +9,7 @@ import { HttpRefusal, type RefusalStatus } from './refusal.js';
 import { RequestParser, type ParsedRequest } from './request-parser.js';
 import { CONTINUE, type ResponseHeads } from './response.js';
 import { inputOf, type ConnectionInput, type PauseReason } from '../net/connection-input.js';
+import { eventsOf } from '../net/connection-scope.js';
 
 /** What the connections of one server share. */
 export interface ConnectionHost {
@@ -81,7 +82,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
     this.#claim = host.bodies.claim(this);
     this.#since = host.clock.now();
     socket.allowHalfOpen = true;
-    for (const [event, listener] of Object.entries(this.#listeners)) socket.on(event, listener);
+    for (const [event, listener] of Object.entries(this.#listeners)) eventsOf(socket).on(event, listener);
     // Every error is followed by `close`.
     socket.on('error', () => undefined);
   }

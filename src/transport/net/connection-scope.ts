@@ -9,6 +9,8 @@ import { leavesSharedStateIntact } from './shared-state.js';
 const current = new AsyncLocalStorage<ConnectionScope | undefined>();
 const scopes = new WeakMap<object, ConnectionScope>();
 
+type Work = (...args: unknown[]) => unknown;
+
 export interface Scope {
   /** Runs code for the connection, for a loop or a timer that serves many. It throws only an error that must end the process. */
   run(work: () => void): void;
@@ -29,15 +31,14 @@ class ConnectionScope implements Scope {
   }
 
   run(work: () => void): void {
-    this.call(work, undefined, []);
+    this.call(work, []);
   }
 
-  call(work: (...args: unknown[]) => unknown, self: unknown, args: readonly unknown[]): unknown {
+  call(work: Work, args: readonly unknown[]): void {
     try {
-      return this.#context.runInAsyncScope(work, self, ...args);
+      this.#context.runInAsyncScope(work, undefined, ...args);
     } catch (error) {
       if (!this.contain(error)) throw error;
-      return undefined;
     }
   }
 
@@ -52,44 +53,65 @@ class ConnectionScope implements Scope {
   }
 }
 
-/** From now on, the socket's events, and all that they start, run in a scope of its own. A socket that has one keeps it. */
+/** Gives the socket a scope of its own, unless it has one. */
 export function openScope(socket: Duplex, log: Log): Scope {
-  return scopes.get(socket) ?? attach(socket, new ConnectionScope(socket, log));
-}
-
-/** For a stream that a connection carries, such as that of a WebSocket. */
-export function joinScope(stream: Duplex, socket: Duplex): void {
-  const scope = scopes.get(socket);
-  if (scope !== undefined) attach(stream, scope);
-}
-
-function attach(stream: Duplex, scope: ConnectionScope): Scope {
-  scopes.set(stream, scope);
-  stream.emit = emitInScope;
-  if ('encrypted' in stream) stream.write = writeInScope;
+  const scope = scopes.get(socket) ?? new ConnectionScope(socket, log);
+  scopes.set(socket, scope);
   return scope;
 }
 
-function emitInScope(this: EventEmitter, ...args: [event: string | symbol, ...unknown[]]): boolean {
-  const scope = scopes.get(this) as ConnectionScope;
-  const { emit } = Object.getPrototypeOf(this) as { emit: () => boolean };
-  if (args[0] !== 'close') return scope.call(emit, this, args) !== false;
-  // Each of these listeners releases something, so one that throws must not keep the others from running.
-  const listeners = this.rawListeners('close') as (() => void)[];
-  for (const listener of listeners) scope.call(listener, this, args.slice(1));
-  return listeners.length > 0;
+/** For what a connection carries, such as a WebSocket or a response. */
+export function joinScope(carried: EventEmitter, socket: Duplex): void {
+  const scope = scopes.get(socket);
+  if (scope !== undefined) scopes.set(carried, scope);
 }
 
-/** Node reports an error in the callback of a TLS write only after it has left the callback's scope. */
-function writeInScope(this: Duplex, ...args: unknown[]): boolean {
-  const done = args.at(-1) as (() => void) | undefined;
-  if (typeof done === 'function')
-    args[args.length - 1] = (error: unknown) => scopes.get(this)?.call(done, undefined, [error]);
-  return Reflect.apply(
-    (Object.getPrototypeOf(this) as { write: () => boolean }).write,
-    this,
-    args,
-  ) as boolean;
+type EventName = string | symbol;
+type Listener = (...args: never[]) => unknown;
+
+/** Adds listeners that run in a connection's scope. The emitter's own `off` removes them. */
+class ScopedEvents {
+  readonly #emitter: EventEmitter;
+
+  constructor(emitter: EventEmitter) {
+    this.#emitter = emitter;
+  }
+
+  on(event: EventName, listener: Listener): this {
+    this.#emitter.on(event, this.#scoped(listener));
+    return this;
+  }
+
+  prependListener(event: EventName, listener: Listener): this {
+    this.#emitter.prependListener(event, this.#scoped(listener));
+    return this;
+  }
+
+  once(event: EventName, listener: Listener): this {
+    const emitter = this.#emitter;
+    const scoped = this.#scoped(listener);
+    const first = (...args: unknown[]): void => {
+      emitter.off(event, first);
+      scoped(...args);
+    };
+    emitter.on(event, Object.assign(first, { listener }));
+    return this;
+  }
+
+  /** As in Node's own `once`, the property `listener` lets `off` find the wrapper. */
+  #scoped(listener: Listener): Work {
+    const scope = scopes.get(this.#emitter);
+    if (scope === undefined) return listener as Work;
+    return Object.assign((...args: unknown[]) => scope.call(listener as Work, args), { listener });
+  }
+}
+
+/**
+ * The way to listen to a client's connection. Each listener has its errors caught by itself, so one that throws does not keep the
+ * others of `close` from releasing what they hold.
+ */
+export function eventsOf(emitter: EventEmitter): ScopedEvents {
+  return new ScopedEvents(emitter);
 }
 
 /** Starts work that serves all clients, even if one of them has caused it. Its errors end the process. */

@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import type { BulkInput } from '../../base/memory/bulk-input.js';
 import { inputOf } from './connection-input.js';
+import { eventsOf } from './connection-scope.js';
 
 /** Input within this burst and rate never waits. The burst is less than one full read of a socket. */
 const BURST_BYTES = 48 * 1024;
@@ -40,7 +41,7 @@ export function paceInput(socket: Socket, bulk: BulkInput): void {
   };
 
   // Unlike `on`, this does not start the flow.
-  socket.prependListener('data', (chunk: Buffer) => {
+  eventsOf(socket).prependListener('data', (chunk: Buffer) => {
     uncountedBytes += chunk.length;
     if (uncountedBytes < COUNTED_BYTES_MIN) return;
     const length = uncountedBytes;

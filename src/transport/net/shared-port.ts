@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import type { Clock } from '../../base/clock.js';
 import { peerTimeout } from '../../base/peer-timeout.js';
 import { inputOf } from './connection-input.js';
+import { eventsOf } from './connection-scope.js';
 
 export const SHARED_PORT_LIMITS = {
   /** A connection that has not shown its protocol after this long is closed. */
@@ -60,7 +61,7 @@ export class SharedPort {
     this.#undecided.add(socket);
     // Connection resets are normal, and a close event follows them.
     socket.on('error', () => undefined);
-    socket.on('data', onData).on('close', forget);
+    eventsOf(socket).on('data', onData).on('close', forget);
   }
 
   /** Closes the connections that have not shown their protocol. */

@@ -1,15 +1,15 @@
 import { expect, it } from 'vitest';
+import { ROOT } from '../../base/stack-modules.js';
 import { BrokerError } from '../../core/errors.js';
 import { leavesSharedStateIntact } from './shared-state.js';
 
-const SOURCE = new URL('../..', import.meta.url).href;
 const CATCHER = 'transport/net/connection-scope';
 const SESSION = 'connectors/mqtt/connection/connection';
 const QUEUES = 'core/queue/queue-service';
 
 function thrownIn(modules: readonly string[], error: Error = new TypeError('broken')): Error {
   const frames = modules.map(
-    (one) => `    at f (${one.startsWith('node:') ? one : `${SOURCE}${one}.ts`}:1:1)`,
+    (one) => `    at f (${one.startsWith('node:') ? one : `${ROOT.href}${one}.ts`}:1:1)`,
   );
   error.stack = [`${error.name}: ${error.message}`, ...frames].join('\n');
   return error;
@@ -25,7 +25,7 @@ it.each([
   ['that is a refusal which a session has not caught', thrownIn([QUEUES, SESSION], refusal())],
   [
     'whose message looks like a frame',
-    thrownIn([SESSION], new Error(`\n    at f (${SOURCE}${QUEUES}.ts:1:1)`)),
+    thrownIn([SESSION], new Error(`\n    at f (${ROOT.href}${QUEUES}.ts:1:1)`)),
   ],
   ['that a failed system call has caused', wrapping(thrownIn(['node:net']))],
 ])('contains an error %s', (_, error) => {

@@ -4,6 +4,7 @@ import type { MemoryAccount } from '../../base/memory/account.js';
 import { findHolder, Holder, linkHolder } from '../../base/memory/holder.js';
 import { peerAddress } from './client-connection.js';
 import { paceInput } from './paced-input.js';
+import { eventsOf, scopeOf } from './connection-scope.js';
 
 type WriteCallback = (error?: Error | null) => void;
 
@@ -31,7 +32,7 @@ function openHolder(socket: Socket, memory: MemoryAccount): Holder {
   chargeOutput(socket, holder);
   // A forwarded socket has a window of its own.
   if (socket instanceof Socket) paceInput(socket, memory.bulkInput);
-  socket.once('close', () => holder.close());
+  eventsOf(socket).once('close', () => holder.close());
   return holder;
 }
 
@@ -39,7 +40,7 @@ function openHolder(socket: Socket, memory: MemoryAccount): Holder {
 export function chargeOutput(stream: Duplex, holder: Holder): void {
   linkHolder(stream, holder);
   holder.addBuffer(() => stream.writableLength);
-  stream.on('drain', () => holder.measureOutput());
+  eventsOf(stream).on('drain', () => holder.measureOutput());
 }
 
 /** Writes to a client, and charges what the network does not take at once. Returns what `write` returns. */
@@ -50,7 +51,7 @@ export function writeOutput(
   encoding?: BufferEncoding,
 ): boolean {
   const holder = findHolder(stream);
-  const then = trackWrite(holder, done);
+  const then = trackWrite(holder, done && ((error) => scopeOf(stream).run(() => done(error))));
   const hasRoom = encoding === undefined ? stream.write(chunk, then) : stream.write(chunk, encoding, then);
   holder?.measureOutput();
   return hasRoom;

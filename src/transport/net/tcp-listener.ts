@@ -16,7 +16,7 @@ import { inputOf } from './connection-input.js';
 import type { DrainablePeer } from './consumers-first.js';
 import { LEAVING, type LeavingConnections } from './leaving-connections.js';
 import type { OutageMode } from '../../core/ports/faults.js';
-import { openScope } from './connection-scope.js';
+import { eventsOf, openScope } from './connection-scope.js';
 
 /** One client of a TCP listener: what the listener needs to drain and stop it. */
 export interface PeerConnection extends DrainablePeer {
@@ -141,7 +141,7 @@ export class TcpListener {
   /** Serves a connection that another node accepted and decrypted, and drains it on `LEAVING`. */
   admit(socket: Socket): void {
     this.serve(socket);
-    (socket as EventEmitter).once(LEAVING, (leaving: LeavingConnections) =>
+    eventsOf(socket).once(LEAVING, (leaving: LeavingConnections) =>
       leaving.join(socket, () => this.#peers.get(socket)),
     );
   }
@@ -252,7 +252,7 @@ export class TcpListener {
       this.#peers.delete(socket);
       if (this.#draining && this.#peers.size === 0) this.#idle.resolve(undefined);
     };
-    (socket as EventEmitter).on('close', forget).on(HANDED_OVER, forget);
+    eventsOf(socket).on('close', forget).on(HANDED_OVER, forget);
     if (this.#outage !== undefined) void applyOutage(socket, this.#outage);
   }
 }
@@ -268,5 +268,8 @@ async function applyOutage(socket: Socket, mode: OutageMode | undefined): Promis
   }
   // A connection that Node's HTTP server reads cannot be paused. Its client connects again, and hangs then.
   if (mode === 'refuse' || (hangs && !input.isPaused))
-    await new Promise((resolve) => socket.once('close', resolve).destroy());
+    await new Promise((resolve) => {
+      eventsOf(socket).once('close', resolve);
+      socket.destroy();
+    });
 }

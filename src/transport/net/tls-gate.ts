@@ -6,6 +6,7 @@ import type { Log } from '../../base/log.js';
 import { logRefusal } from '../../base/refusal-log.js';
 import { ForwardedSocket } from './forwarded-socket.js';
 import { inputOf } from './connection-input.js';
+import { eventsOf } from './connection-scope.js';
 
 /** PEM texts. */
 export interface TlsCredentials {
@@ -94,7 +95,7 @@ export class TlsGate {
   admit(socket: Socket): void {
     const remote = remoteOf(socket);
     this.#pending.set(remote, socket);
-    socket.once('close', () => {
+    eventsOf(socket).once('close', () => {
       if (this.#pending.get(remote) === socket) this.#pending.delete(remote);
     });
     // Connection resets are normal. The `close` event that follows does the clean-up.
@@ -112,8 +113,8 @@ export class TlsGate {
   /** Tells TLS from plain text by the first byte. */
   #detectTls(socket: Socket): void {
     const timer: Timer = peerTimeout(this.#options.clock, HANDSHAKE_MS, () => socket.destroy());
-    socket.once('close', () => timer.cancel());
-    socket.once('data', (chunk: Buffer) => {
+    eventsOf(socket).once('close', () => timer.cancel());
+    eventsOf(socket).once('data', (chunk: Buffer) => {
       timer.cancel();
       const isTls = chunk[0] === TLS_HANDSHAKE;
       // The TLS socket takes these bytes from the paused socket's buffer.

@@ -6,6 +6,7 @@ import { budgetWebSocket, type WebSocketBudgetOptions } from './budget.js';
 import { holderOf, linkHolder } from '../../base/memory/holder.js';
 import { inputOf } from '../net/connection-input.js';
 import { measureOutput } from '../net/socket-memory.js';
+import { eventsOf, joinScope } from '../net/connection-scope.js';
 
 export interface WebSocketRules extends WebSocketBudgetOptions {
   readonly messageBytesMax: number;
@@ -41,10 +42,11 @@ export function acceptWebSocket(
   const request = { method: exchange.method, url: exchange.url, headers: exchange.headers };
   inputOf(socket).putBack(rest);
   handshake.handleUpgrade(request as unknown as IncomingMessage, socket, Buffer.alloc(0), (webSocket) => {
+    joinScope(webSocket, socket);
     inputOf(socket).readThrough(webSocket);
     linkHolder(webSocket, holderOf(socket));
     // The library has answered with a pong.
-    webSocket.on('ping', () => measureOutput(socket));
+    eventsOf(webSocket).on('ping', () => measureOutput(socket));
     budgetWebSocket(webSocket, socket, rules);
     open(webSocket);
   });

@@ -3,6 +3,7 @@ import type { WebSocket } from 'ws';
 import { realTime, type Clock } from '../../base/clock.js';
 import type { BodyBudget } from '../../base/body-budget.js';
 import { inputOf } from '../net/connection-input.js';
+import { eventsOf } from '../net/connection-scope.js';
 
 /** Bytes of an unfinished message that are not counted: one read from the socket, which may hold whole messages only. */
 const UNCOUNTED_BYTES = 64 * 1024;
@@ -48,11 +49,15 @@ export function budgetWebSocket(webSocket: WebSocket, socket: Socket, options: W
     pendingBytes = Math.max(0, pendingBytes - data.length - CONTROL_FRAME_BYTES);
     if (pendingBytes <= UNCOUNTED_BYTES) claim.release();
   };
-  socket.prependListener('data', (chunk: Buffer) => {
+  eventsOf(socket).prependListener('data', (chunk: Buffer) => {
     pendingBytes += chunk.length;
     if (pendingBytes <= UNCOUNTED_BYTES) return;
     if (hasLoggedIn?.() === false) cut(MESSAGE_TOO_BIG, 'Log in before sending large messages');
     else if (!claim.hold(pendingBytes)) refuse();
   });
-  webSocket.on('message', finished).on('close', finished).on('ping', onControl).on('pong', onControl);
+  eventsOf(webSocket)
+    .on('message', finished)
+    .on('close', finished)
+    .on('ping', onControl)
+    .on('pong', onControl);
 }

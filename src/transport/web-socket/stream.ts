@@ -4,7 +4,7 @@ import type { RawData, WebSocket } from 'ws';
 import { holderOf } from '../../base/memory/holder.js';
 import { chargeOutput } from '../net/socket-memory.js';
 import { inputOf, type ConnectionInput } from '../net/connection-input.js';
-import { joinScope } from '../net/connection-scope.js';
+import { eventsOf, joinScope } from '../net/connection-scope.js';
 
 /** Status of a peer that sends what it must not (RFC 6455, section 7.4.1). */
 const UNSUPPORTED_DATA = 1003;
@@ -43,10 +43,10 @@ export class WebSocketStream extends Duplex {
     this.#packetEnd = packetEnd;
     this.#outer = inputOf(transport);
     this.#outer.inner = inputOf(this);
-    chargeOutput(this, holderOf(transport));
     joinScope(this, transport);
-    socket.on('message', (data: RawData, isBinary: boolean) => this.#onMessage(data, isBinary));
-    socket.once('close', () => {
+    chargeOutput(this, holderOf(transport));
+    eventsOf(socket).on('message', (data: RawData, isBinary: boolean) => this.#onMessage(data, isBinary));
+    eventsOf(socket).once('close', () => {
       // What came before the close is in memory already, so even a paused reader gets it: each `read` emits `data`.
       while (this.read() !== null);
       this.push(null);

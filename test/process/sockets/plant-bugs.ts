@@ -9,8 +9,8 @@ const FAIL = `(way, socket) => {
   if (way === 'timer') globalThis.setTimeout(fail, 1);
   if (way === 'tick') process.nextTick(fail);
   if (way === 'rejection') void Promise.resolve().then(fail);
-  if (way === 'write') socket.write('.', fail);
-  if (way === 'close') socket.prependListener('close', fail).destroy();
+  if (way === 'write') globalThis.writeOutput(socket, '.', fail);
+  if (way === 'close') globalThis.eventsOf(socket).prependListener('close', fail) && socket.destroy();
   if (way === 'recursion') recurse();
 }`;
 
@@ -19,7 +19,7 @@ const PLANTS: readonly (readonly [after: RegExp, code: string])[] = [
   [
     /#route\(socket(: Socket)?\)(: void)? ?\{/,
     `const { emit } = socket;
-    socket.on('planted', (way) => (${FAIL})(way, socket));
+    globalThis.eventsOf(socket).on('planted', (way) => (${FAIL})(way, socket));
     socket.emit = (...args) => {
       const way = args[0] === 'data' && /^GET \\/planted\\/(\\w+)/.exec(args[1])?.[1];
       return emit.apply(socket, way ? ['planted', way] : args);
@@ -36,7 +36,7 @@ const PLANTS: readonly (readonly [after: RegExp, code: string])[] = [
     `if (String(data) === 'planted') (${FAIL})('event');`,
   ],
   [
-    /socket\.on\(.data., ?\(?chunk(: Buffer)?\)? ?=> ?connection\.read\(chunk\)\);/,
+    /\(socket\)\.on\(.data., ?\(?chunk(: Buffer)?\)? ?=> ?connection\.read\(chunk\)\);/,
     `if (rest.includes('planted')) (${FAIL})('timer');`,
   ],
   // The core, called for a connection.
@@ -55,6 +55,8 @@ registerHooks({
         text.replace(new RegExp(after, 'g'), (found) => found + code.replaceAll('\n', ' ')),
       Buffer.from(loaded.source as string).toString(),
     );
-    return { ...loaded, source };
+    // The planted code listens and writes as the product's does.
+    const shared = ['eventsOf', 'writeOutput'].filter((name) => source.includes(`function ${name}(`));
+    return { ...loaded, source: source + shared.map((name) => `\nglobalThis.${name} = ${name};`).join('') };
   },
 });

@@ -18,6 +18,7 @@ import type { Metrics } from '../../../ops/metrics.js';
 import { createStandbyMetrics, type StandbyMetricsSources } from '../../../ops/standby-metrics.js';
 import { STANDBY_LIMITS, type StandbyOptions } from './options.js';
 import { NO_LEADER } from './refusals.js';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 /** Headers that apply to one connection only (RFC 9110, section 7.6.1). */
 const HOP_BY_HOP = [
@@ -136,7 +137,7 @@ export class StandbyApi {
       answer.on('error', () => response.destroy());
     });
     upstream.on('error', () => refuse(response));
-    response.once('close', () => void upstream.destroy());
+    eventsOf(response).once('close', () => void upstream.destroy());
     request.pipe(upstream);
   }
 

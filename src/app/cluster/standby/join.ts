@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/clock.js';
 import type { ForwardedSocket } from '../../../transport/net/forwarded-socket.js';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 /** How long the leader may take to process the last bytes of a client that has disconnected. */
 const LINGER_MS = 5_000;
@@ -11,7 +12,7 @@ export function join(client: Socket, way: ForwardedSocket, clock: Clock): void {
   way.pipe(client);
   way.on('error', () => client.destroy());
   way.once('close', () => client.destroySoon());
-  client.once('close', (failed: boolean) => {
+  eventsOf(client).once('close', (failed: boolean) => {
     if (failed || !way.writableEnded) {
       way.destroy();
       return;

@@ -14,6 +14,7 @@ import { join } from './join.js';
 import { STANDBY_LIMITS, type Admit, type StandbyOptions } from './options.js';
 import { Refusals } from './refusals.js';
 import { inputOf } from '../../../transport/net/connection-input.js';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 /**
  * The ports of a standby. It terminates TLS and forwards every connection to the leader. While there is no leader, a connection waits
@@ -122,7 +123,7 @@ export class StandbyListeners {
       else {
         this.#total++;
         this.#open++;
-        socket.once('close', () => {
+        eventsOf(socket).once('close', () => {
           this.#open--;
         });
         inputOf(socket).set('opening', false);

@@ -9,6 +9,7 @@ import { Http2Connection } from '../../../transport/http2/connection.js';
 import { HTTP2_LIMITS } from '../../../transport/http2/limits.js';
 import { PrefaceReader } from '../../../transport/http2/preface.js';
 import { inputOf } from '../../../transport/net/connection-input.js';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 /** The error that clients get while the cluster has no leader. */
 export const NO_LEADER =
@@ -41,7 +42,7 @@ export class Refusals {
       return;
     }
     const timer = this.#clock.after(REFUSAL_MS, () => socket.destroy());
-    socket.once('close', () => timer.cancel());
+    eventsOf(socket).once('close', () => timer.cancel());
     if (kind === 'grpc') this.#takeEither(socket);
     else this.#refuseRequests(socket, kind === 'http' ? jsonAnswer : kind);
     inputOf(socket).set('opening', false);
@@ -61,7 +62,7 @@ export class Refusals {
       inputOf(socket).putBack(greeting.bytes);
       this.#refuseRequests(socket, jsonAnswer);
     };
-    socket.on('data', read);
+    eventsOf(socket).on('data', read);
   }
 
   #refuseRequests(socket: Socket, answer: HttpAnswer): void {
@@ -84,8 +85,8 @@ export class Refusals {
         return undefined;
       },
     });
-    socket.on('data', (chunk: Buffer) => connection.read(chunk));
-    socket.once('close', () => connection.gone());
+    eventsOf(socket).on('data', (chunk: Buffer) => connection.read(chunk));
+    eventsOf(socket).once('close', () => connection.gone());
     connection.read(rest);
   }
 }

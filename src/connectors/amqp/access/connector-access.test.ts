@@ -115,7 +115,14 @@ it.each([
       tags: [],
       imported: 'open',
     });
-    const importedUsers = new ImportedUsers({ ...sources, clients, broker, guestLoopbackOnly });
+    const importedUsers = new ImportedUsers({
+      ...sources,
+      clients,
+      broker,
+      guestLoopbackOnly,
+      clock,
+      log: silentLog,
+    });
     const found = await checkLogin({ ...sources, importedUsers }, plain('guest', 'guest'), {
       protocol: 'amqp',
       address,

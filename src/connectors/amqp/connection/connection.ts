@@ -36,6 +36,7 @@ import { inputOf, type ConnectionInput, type PauseReason } from '../../../transp
 import { FRAMING_BYTES } from './publish-scheduler.js';
 import { ProtocolHeader } from '../wire/protocol-header.js';
 import { reportError, reportSilence } from './failures.js';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 /**
  * header → handshake → running → closing (we sent connection.close) → closed. A stop closes a connection through `leaving` instead, in which
@@ -124,10 +125,10 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
       },
     });
     loginDeadline.start();
-    socket.on('data', (chunk: Buffer) => this.#frames.push(chunk));
+    eventsOf(socket).on('data', (chunk: Buffer) => this.#frames.push(chunk));
     // Connection resets are routine, and the close event follows.
     socket.on('error', () => undefined);
-    socket.once('close', () => context.supervise(this.#frames.ended(() => this.#onSocketClosed())));
+    eventsOf(socket).once('close', () => context.supervise(this.#frames.ended(() => this.#onSocketClosed())));
   }
 
   get slice(): Slice {

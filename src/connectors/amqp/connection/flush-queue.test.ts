@@ -4,6 +4,9 @@ import { nextTurn } from '../../../base/turn.js';
 import { FlushQueue } from './flush-queue.js';
 import { silentLog } from '../../../base/log.js';
 import { openScope } from '../../../transport/net/connection-scope.js';
+import { allowInternalErrors } from '../../../../test/support/harness/internal-errors.js';
+
+allowInternalErrors(/Error: broken/);
 
 it('flushes in order at the end of the turn, and leaves what a flush adds to the next', async () => {
   const queue = new FlushQueue();

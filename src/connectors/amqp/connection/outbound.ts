@@ -4,7 +4,7 @@ import { AMQP_LIMITS } from '../config.js';
 import { FrameWriter } from '../wire/frame-writer.js';
 import type { FlushQueue } from './flush-queue.js';
 import { writeOutput } from '../../../transport/net/socket-memory.js';
-import { scopeOf, type Scope } from '../../../transport/net/connection-scope.js';
+import { eventsOf, scopeOf, type Scope } from '../../../transport/net/connection-scope.js';
 
 /**
  * The output side of a connection. All frames of one tick go to the socket in one write, and
@@ -25,7 +25,7 @@ export class Outbound {
     this.#flushes = flushes;
     this.scope = scopeOf(socket);
     this.#socket = socket;
-    socket.on('drain', () => this.#giveCredit());
+    eventsOf(socket).on('drain', () => this.#giveCredit());
   }
 
   /** Bytes the socket has not taken yet. */

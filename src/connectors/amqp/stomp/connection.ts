@@ -29,6 +29,7 @@ import { PublishLedger } from '../../../transport/publishes/publish-ledger.js';
 import { holderOf } from '../../../base/memory/holder.js';
 import { reportError, reportSilence } from '../connection/failures.js';
 import { replyErrorOf } from '../errors.js';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 export interface StompLine {
   readonly listener: string;
@@ -75,15 +76,15 @@ export class StompConnection implements PeerConnection, BudgetedLine {
     this.#budget = new ContentBudget(bodies, this);
     this.#claim = this.#budget.claim();
     line.loginDeadline.start();
-    socket.on('data', (chunk: Buffer) => this.#onData(chunk));
-    socket.on('drain', () => {
+    eventsOf(socket).on('data', (chunk: Buffer) => this.#onData(chunk));
+    eventsOf(socket).on('drain', () => {
       this.#amqp?.onDrain();
       this.#updateReading();
     });
     // The close event follows every error.
     socket.on('error', () => undefined);
-    socket.once('end', () => this.#onInputEnded());
-    socket.once('close', () => this.#onSocketClosed());
+    eventsOf(socket).once('end', () => this.#onInputEnded());
+    eventsOf(socket).once('close', () => this.#onSocketClosed());
     // A client may have sent nothing and left while this code was being loaded.
     if (socket.readableEnded) this.#onInputEnded();
   }

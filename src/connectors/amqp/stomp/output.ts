@@ -2,6 +2,7 @@ import type { Duplex } from 'node:stream';
 import { STOMP_LIMITS } from './config.js';
 import { headerLine, type Version } from './wire/frame.js';
 import { writeOutput } from '../../../transport/net/socket-memory.js';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 const NO_BODY = new Uint8Array(0);
 /** NUL, and the line end that RabbitMQ adds. */
@@ -21,7 +22,7 @@ export class Output {
   constructor(socket: Duplex, writesSingly: boolean) {
     this.#socket = socket;
     this.#writesSingly = writesSingly;
-    socket.on('drain', () => (this.#unreadReplyBytes = 0));
+    eventsOf(socket).on('drain', () => (this.#unreadReplyBytes = 0));
   }
 
   /** Bytes that the socket has not taken yet. */

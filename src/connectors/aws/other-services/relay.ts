@@ -4,6 +4,7 @@ import { finished } from 'node:stream/promises';
 import type { Clock } from '../../../base/clock.js';
 import { OTHER_SERVICES_LIMITS } from './limits.js';
 import { endToEnd, readDocument, type Upstream } from './upstream.js';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 /** A client's request on Node's HTTP server. */
 export interface Relayed {
@@ -58,7 +59,7 @@ export async function relay(
   );
   const sent = watchBody(request, observer?.requestBytesMax ?? 0);
   const client = { isGone: false };
-  response.once('close', () => {
+  eventsOf(response).once('close', () => {
     client.isGone = true;
     // A change that the endpoint has received in full takes place without the client too.
     if (observer === undefined || !request.complete) outgoing.destroy(new Error('the client has gone'));

@@ -10,6 +10,7 @@ import { accessKeyOf, type QueryRequest } from '../wire/request.js';
 import { checkSignatureHead, isSmallForm } from './early-authentication.js';
 import { mayComeUnsigned } from './query-operation.js';
 import type { EndpointContext } from './context.js';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 /** Verifies the signatures of requests, and remembers which access key has signed each. */
 export class Signers {
@@ -83,7 +84,7 @@ export class Signers {
   #closeWith(socket: Socket, secret: Secret): void {
     const last = this.#watches.get(socket);
     if (last?.secret === secret || socket.destroyed) return;
-    if (last === undefined) socket.once('close', () => this.#watches.get(socket)?.stop());
+    if (last === undefined) eventsOf(socket).once('close', () => this.#watches.get(socket)?.stop());
     last?.stop();
     this.#watches.set(socket, { secret, stop: secret.watch(() => socket.destroy()) });
   }

@@ -14,6 +14,7 @@ import type { WholeRequest } from '../../../transport/http/whole-request.js';
 import { HOT_CODECS } from '../wire/hot-codecs.js';
 import { refuseOverBudget } from './request-body.js';
 import { RestGateway, type GatewayOptions, type Page, type RestService } from './gateway.js';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 const NO_BYTES = Buffer.alloc(0);
 
@@ -89,7 +90,7 @@ export class RestServer {
     const http = peerName === undefined ? this.#http : this.#server(peerName);
     const connection = http.serve(socket, NO_BYTES);
     this.#connections.add(connection);
-    socket.once('close', () => this.#connections.delete(connection));
+    eventsOf(socket).once('close', () => this.#connections.delete(connection));
     if (this.#isDraining) connection.drain();
   }
 

@@ -16,6 +16,7 @@ import { inputOf, type ConnectionInput, type PauseReason } from '../../../transp
 import { writeOutput } from '../../../transport/net/socket-memory.js';
 import { holderOf } from '../../../base/memory/holder.js';
 import { reportConnectionFailure } from '../../../transport/net/connection-failures.js';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 /** The size of a SASL message, and of any request before a required login. It holds the longest token. */
 const ANONYMOUS_REQUEST_BYTES_MAX = 32 * 1024;
@@ -82,11 +83,11 @@ export class KafkaSession implements Session {
       }),
     );
     this.#idleTimer = this.#watchIdle();
-    socket.on('data', (chunk: Buffer) => {
+    eventsOf(socket).on('data', (chunk: Buffer) => {
       if (!this.#connection.isClosing) this.#frames.push(chunk);
       this.#advance();
     });
-    socket.on('drain', () => this.#advance());
+    eventsOf(socket).on('drain', () => this.#advance());
   }
 
   describe(): ReturnType<Session['describe']> {

@@ -28,7 +28,8 @@ async function supervising(more: Partial<WorkerKind<Job>> = {}) {
   const events: string[] = [];
   const rights = { may: true, changed: (): void => undefined };
   const clients = {
-    clientOf: () => ({ isIsolated: true, may: () => rights.may }) as unknown as Client,
+    clientOf: (principal: string) =>
+      ({ principal, generation: () => 0, isIsolated: true, may: () => rights.may }) as unknown as Client,
     watch: (seen: () => void) => {
       rights.changed = seen;
       return () => undefined;

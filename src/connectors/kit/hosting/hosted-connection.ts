@@ -1,4 +1,3 @@
-import type { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import type { ClientConnection } from '../../../transport/net/client-connection.js';
 import { nameOf } from '../../../core/access/principal.js';
@@ -25,6 +24,7 @@ import { holderOf } from '../../../base/memory/holder.js';
 import { onConnectionFailure } from '../../../transport/net/connection-failures.js';
 import { noteClientFailure } from './client-failures.js';
 import { subscribeToWholeLog } from '../whole-logs.js';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 /** One client's connection: it waits for the protocol's code, and keeps track of who has logged in. */
 export class HostedConnection implements PeerConnection {
@@ -58,10 +58,12 @@ export class HostedConnection implements PeerConnection {
       this.#loginDeadline.end();
       this.#unwatchToken?.();
     };
-    (socket as EventEmitter).once(HANDED_OVER, stopWatching).once('close', () => {
-      stopWatching();
-      this.destroy();
-    });
+    eventsOf(socket)
+      .once(HANDED_OVER, stopWatching)
+      .once('close', () => {
+        stopWatching();
+        this.destroy();
+      });
     onConnectionFailure(holderOf(socket), ({ cause, reason, ...given }) => {
       const known = this.describe();
       const { user = known.user ?? '', name = known.name ?? '' } = given;

@@ -26,6 +26,7 @@ import { BrokerError } from '../../../core/errors.js';
 import { OPERATIONS } from '../operations/index.js';
 import { reportRefused } from '../publishing/incoming.js';
 import { reportConnectionFailure } from '../../../transport/net/connection-failures.js';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 /** Of the CONNECT, where a login is required. */
 const LOGIN_BYTES_MAX = 64 * 1024;
@@ -76,7 +77,7 @@ export class Connection implements Session, PeerConnection {
       Math.min(capabilities.maxPacketSizeBytes, needsLogin ? LOGIN_BYTES_MAX : Infinity),
     );
     context.loginDeadline.start();
-    stream.on('data', (chunk: Buffer) => this.#onData(chunk));
+    eventsOf(stream).on('data', (chunk: Buffer) => this.#onData(chunk));
   }
 
   get version(): Version {

@@ -5,6 +5,7 @@ import { Listeners } from '../../../transport/grpc/listeners.js';
 import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.js';
 import { inputOf } from '../../../transport/net/connection-input.js';
 import { writeOutput } from '../../../transport/net/socket-memory.js';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 const KEEP_ALIVE_MS = 30_000;
 /** How long a subscriber may take to read the end of its stream. */
@@ -65,11 +66,11 @@ export class EventStream implements ServerStreamCall<unknown, never> {
       `HTTP/1.1 200 OK\r\n${lines.join('')}Content-Type: text/event-stream; charset=utf-8\r\nCache-Control: no-cache\r\n` +
         'X-Accel-Buffering: no\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n',
     );
-    socket.on('drain', () => this.#listeners.emit('drain'));
-    socket.on('end', () => socket.destroy());
+    eventsOf(socket).on('drain', () => this.#listeners.emit('drain'));
+    eventsOf(socket).on('end', () => socket.destroy());
     // The close event follows every error.
     socket.on('error', () => undefined);
-    socket.on('close', () => {
+    eventsOf(socket).on('close', () => {
       this.#timer?.cancel();
       this.cancel();
     });

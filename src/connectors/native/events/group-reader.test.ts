@@ -48,6 +48,7 @@ function readers(): { groups: GroupReaders; opened: FakeSubscription[] } {
   const opened: FakeSubscription[] = [];
   const broker = {
     resolve: (name: ChannelName) => name,
+    logStats: () => undefined,
     subscribe: () => {
       const subscription = new FakeSubscription();
       opened.push(subscription);

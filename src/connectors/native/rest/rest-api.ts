@@ -39,6 +39,7 @@ import { inputOf } from '../../../transport/net/connection-input.js';
 import type { CallMetadata } from '../../../transport/grpc/handlers.js';
 import type { ConsumerConnection } from '../../../core/ports/observer.js';
 import type { OwnPorts } from '../../../transport/outgoing/own-ports.js';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 export interface RestApiOptions {
   readonly api: NativeApi;
@@ -296,12 +297,12 @@ export class RestApi {
     const isAnswered = acceptWebSocket(exchange, rules, (webSocket) => {
       isOpen = true;
       this.#alive.set(webSocket, true);
-      webSocket.on('pong', () => this.#alive.set(webSocket, true));
-      webSocket.on('close', () => this.#alive.delete(webSocket));
+      eventsOf(webSocket).on('pong', () => this.#alive.set(webSocket, true));
+      eventsOf(webSocket).on('close', () => this.#alive.delete(webSocket));
       call.open(webSocket, inputOf(exchange.socket));
     });
     if (isAnswered) {
-      exchange.socket.once('close', () => {
+      eventsOf(exchange.socket).once('close', () => {
         // The answer to an invalid handshake closes the socket.
         if (!isOpen) call.gone();
       });

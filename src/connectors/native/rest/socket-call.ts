@@ -12,6 +12,7 @@ import { envelope } from './envelope.js';
 import type { ConnectionInput } from '../../../transport/net/connection-input.js';
 import { measureOutput, trackWrite } from '../../../transport/net/socket-memory.js';
 import { findHolder } from '../../../base/memory/holder.js';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 /** Close codes (RFC 6455 section 7.4.1). */
 const CLOSE = { done: 1000, goingAway: 1001, refused: 1008, failed: 1011 } as const;
@@ -77,10 +78,10 @@ export class SocketCall
   open(socket: WebSocket, input: ConnectionInput): void {
     this.#input = input;
     this.#socket = socket;
-    socket.on('message', (data: Buffer, isBinary: boolean) => {
+    eventsOf(socket).on('message', (data: Buffer, isBinary: boolean) => {
       if (!isBinary) this.#inOrder(() => this.#take(data));
     });
-    socket.on('close', () => this.#inOrder(() => this.gone()));
+    eventsOf(socket).on('close', () => this.#inOrder(() => this.gone()));
     // The close event follows every error.
     socket.on('error', () => undefined);
     input.set('pending-requests', this.#isPaused);

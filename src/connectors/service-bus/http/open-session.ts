@@ -9,6 +9,7 @@ import type { HttpServer } from './http-server.js';
 import { acceptWebSocket, replyUpgradeRequired } from '../../../transport/web-socket/acceptor.js';
 import { WebSocketStream } from '../../../transport/web-socket/stream.js';
 import { inputOf } from '../../../transport/net/connection-input.js';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 /** As in Azure, a connection is closed if it has shown no token after this long. Where none is needed, it must have sent something. */
 export const FIRST_TOKEN_MS_MAX = 20_000;
@@ -85,7 +86,7 @@ export function openSession(given: SessionContext, common: SharedWithHttp, openA
   if (isJoinExpected(socket)) {
     if (isTrusted) loginDeadline.end();
     serveAmqp(socket);
-  } else socket.once('data', onFirstBytes);
+  } else eventsOf(socket).once('data', onFirstBytes);
   return {
     describe: () => amqp?.describe() ?? { consumes: [] },
     endDeliveries: () => amqp?.endDeliveries?.(),

@@ -13,6 +13,7 @@ import type { Json } from '../responses/json.js';
 import type { Routes } from '../security/declared-routes.js';
 import { ATTACH_PATH } from '../security/browser-guard.js';
 import { startWatch, watchQuery, type WatchParts } from './watch.js';
+import { eventsOf, joinScope } from '../../../transport/net/connection-scope.js';
 
 /** By KubeMQ's name. */
 const KINDS = {
@@ -49,7 +50,9 @@ export function attachRoute(app: Routes, clients: ApiClients, parts: WatchParts)
     parts.streams.track(request, reply.raw, stream);
     handshake.handleUpgrade(request.raw, socket, Buffer.alloc(0), (webSocket) => {
       // The library closes the connection after an error.
-      webSocket.on('error', () => undefined).on('ping', () => measureOutput(socket));
+      webSocket.on('error', () => undefined);
+      joinScope(webSocket, socket);
+      eventsOf(webSocket).on('ping', () => measureOutput(socket));
       stream.begin(outputOf(webSocket, socket, KINDS[kind]), warnings);
     });
   });
@@ -63,7 +66,7 @@ function outputOf(
 ): WatchOutput {
   return {
     isFull: () => socket.writableNeedDrain,
-    onDrain: (listener) => void socket.on('drain', listener),
+    onDrain: (listener) => void eventsOf(socket).on('drain', listener),
     beat: () => webSocket.ping(),
     write(lines) {
       for (const line of lines) {

@@ -11,6 +11,7 @@ import { messageJson, readBody } from '../messages/message-json.js';
 import type { ResourceSource } from '../resources/resources.js';
 import type { Json } from '../responses/json.js';
 import type { Routes } from '../security/declared-routes.js';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 /** The interval of the empty lines that show a client that an idle stream is still open. */
 export const EVENTS_BEAT_MS = 10_000;
@@ -66,7 +67,7 @@ export class EventStreams {
   track(request: FastifyRequest, response: ServerResponse, stream: OpenStream): void {
     this.#open.add(stream);
     const forget = this.#clients.watch(request, (refusal) => stream.end(refusal));
-    response.once('close', () => {
+    eventsOf(response).once('close', () => {
       forget();
       stream.leave();
       this.#open.delete(stream);
@@ -105,7 +106,7 @@ class EventStream implements LiveSink<LiveMessage> {
     if (this.#response.headersSent || this.#subscription === undefined) return;
     this.#response.writeHead(200, { 'content-type': 'application/x-ndjson; charset=utf-8' });
     this.#response.flushHeaders();
-    this.#response.on('drain', () => this.#subscription?.resume());
+    eventsOf(this.#response).on('drain', () => this.#subscription?.resume());
     this.#beatLater();
   }
 

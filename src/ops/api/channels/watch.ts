@@ -11,6 +11,7 @@ import type { EventStreams } from './event-streams.js';
 import { readBody } from '../messages/message-json.js';
 import type { Json } from '../responses/json.js';
 import type { Routes } from '../security/declared-routes.js';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 export const watchQuery = v.object({
   channel: v.pipe(
@@ -56,7 +57,7 @@ export function watchRoute(app: Routes, clients: ApiClients, parts: WatchParts):
 function outputOf(response: ServerResponse): WatchOutput {
   return {
     isFull: () => response.writableNeedDrain,
-    onDrain: (listener) => void response.on('drain', listener),
+    onDrain: (listener) => void eventsOf(response).on('drain', listener),
     beat: () => void response.write('\n'),
     write: (lines) => void response.write(lines.map((line) => `${JSON.stringify(line)}\n`).join('')),
     end: ({ kind, message }) =>

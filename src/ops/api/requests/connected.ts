@@ -1,12 +1,13 @@
 import type { EventEmitter } from 'node:events';
+import { eventsOf } from '../../../transport/net/connection-scope.js';
 
 /** Runs `work`, and `gone` when the client's socket closes before its end. The socket may serve many requests: nothing stays on it. */
 export async function whileConnected<T>(
-  socket: Pick<EventEmitter, 'once' | 'off'> & { readonly destroyed?: boolean },
+  socket: EventEmitter & { readonly destroyed?: boolean },
   gone: () => void,
   work: () => Promise<T>,
 ): Promise<T> {
-  socket.once('close', gone);
+  eventsOf(socket).once('close', gone);
   // It may have closed while another node was asked something.
   if (socket.destroyed === true) gone();
   try {

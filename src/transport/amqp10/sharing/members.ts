@@ -6,6 +6,7 @@ import type { Connection, Dialect } from '../dialect.js';
 import { DEFAULT_LIMITS, type Limits } from '../limits.js';
 import { AmqpError, CONDITIONS, type ErrorInfo } from '../types/errors.js';
 import type { DialectDescription } from './description.js';
+import { eventsOf } from '../../net/connection-scope.js';
 
 /** A dialect on a shared port, with the way to its connector. */
 export interface PortDialect extends DialectDescription {
@@ -67,7 +68,7 @@ export class Members {
         fail();
         return;
       }
-      socket.once('close', fail);
+      eventsOf(socket).once('close', fail);
       expectJoin(socket, (create, limits) => {
         socket.off('close', fail);
         const { dialect, view } = this.#add(create, limits);
