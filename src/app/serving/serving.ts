@@ -10,7 +10,7 @@ import type { Lifetime } from '../../connectors/kit/lifetime.js';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
 import type { TopicBridge } from '../../connectors/kit/topic-bridge.js';
 import type { Gatekeeper } from '../../core/access/gatekeeper.js';
-import { USER_KIND } from '../../core/access/resource.js';
+import { GENERATION_KIND, USER_KIND } from '../../core/access/resource.js';
 import type { OpenBroker } from '../../core/broker-types.js';
 import type { ClusterNodes } from '../../connectors/kit/cluster-nodes.js';
 import { MessageEvents } from '../../core/ports/observer.js';
@@ -278,7 +278,8 @@ export class Serving {
   ): Promise<void> {
     const { config, ids, log } = this.#parts;
     const { identity, tls } = this.security;
-    this.security.requireUsersEnforced(this.#serves().broker.registry.list(USER_KIND));
+    const { registry } = this.#serves().broker;
+    this.security.requireUsersEnforced([USER_KIND, GENERATION_KIND].flatMap((kind) => registry.list(kind)));
     this.security.warnOfHiddenUsers(this.#serves().broker);
     this.security.warnOfListedStrangers();
     const context = {

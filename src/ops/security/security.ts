@@ -34,13 +34,13 @@ import { Attempts } from './attempts.js';
 import { RecentRefusals, type Refusal } from './recent-refusals.js';
 import { AuditLog } from './audit.js';
 import { describeRuleChanges } from './change-audit.js';
-import { isolationOf } from './exposure.js';
+import { isolationOf, requiresClientCertificates } from './exposure.js';
 import { requirePlainNames } from './groups.js';
 import type { OidcProvider } from './oidc.js';
 import { joinTokens } from './tokens.js';
 import type { Directory } from './users/directory.js';
 import type { ConnectorRights } from './users/rights.js';
-import { USER_KIND } from '../../core/access/resource.js';
+import { GENERATION_KIND, USER_KIND } from '../../core/access/resource.js';
 import type { QuotaAction, UserQuotas } from './quotas.js';
 import { hasQuotas, type QuotasConfig } from '../config/quotas.js';
 import type { NamedResource } from '../../connectors/kit/access/stored-access.js';
@@ -173,6 +173,8 @@ export class Security {
   readonly #stores: Loaded['stores'];
   readonly #separatesUsers: boolean;
   readonly #isolation: Isolation;
+  /** The configuration neither guards every port nor says that it does not. */
+  readonly #hasNoChoiceOfLogins: boolean;
   #tokensRefused = 0;
   #policyText: string | undefined;
   #policy: AccessPolicy | undefined;
@@ -184,6 +186,8 @@ export class Security {
     this.#quotas = quotas;
     this.#separatesUsers = loaded.provider !== undefined && config.authentication.oidc.separateUsers;
     this.#isolation = isolationOf(config);
+    this.#hasNoChoiceOfLogins =
+      config.authentication.enable === undefined && !requiresClientCertificates(config.security);
     this.#stores = loaded.stores;
     this.#verifier = verifier;
     this.users = users;
@@ -322,13 +326,19 @@ export class Security {
 
   /** Throws if the store has users whom this configuration would ignore, as after a start without the configuration file. */
   requireUsersEnforced(records: readonly RegistryEntry[]): void {
+    if (this.users !== undefined) return;
     const needsCheck = ({ kind, value }: RegistryEntry): boolean =>
       kind === USER_KIND && (value as UserRecord).isScramOnly !== true;
-    if (this.users !== undefined || !records.some(needsCheck)) return;
-    throw new Error(
-      'The store has users, but the configuration declares none, so their logins and rights would not be checked. ' +
-        'Start with the configuration that `polymq secure` wrote, or declare an administrator in AUTHENTICATION_USERS',
-    );
+    if (records.some(needsCheck))
+      throw new Error(
+        'The store has users, but the configuration declares none, so their logins and rights would not be checked. ' +
+          'Start with the configuration that `polymq secure` wrote, or declare an administrator in AUTHENTICATION_USERS',
+      );
+    if (this.#hasNoChoiceOfLogins && records.some(({ kind }) => kind === GENERATION_KIND))
+      throw new Error(
+        'The store was used with users, but the configuration declares none. Without their rights, every paused delivery would resume, ' +
+          'also that of a removed user. Start with the configuration that has the users, or set AUTHENTICATION_ENABLE=false',
+      );
   }
 
   warnOfHiddenUsers({ registry }: Pick<Broker, 'registry'>): void {

@@ -1,3 +1,11 @@
+import {
+  AclOperationTypes,
+  AclPermissionTypes,
+  AclResourceTypes,
+  Kafka,
+  logLevel,
+  ResourcePatternTypes,
+} from 'kafkajs';
 import { connect } from 'mqtt';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { DeclaredUser } from '../../../src/ops/config/users.js';
@@ -23,7 +31,7 @@ async function startTeam(first: readonly DeclaredUser[]) {
   const start = (users: readonly DeclaredUser[]): Promise<Running> =>
     startServer({
       folder: folder.path,
-      connectors: ['amqp', 'mqtt'],
+      connectors: ['amqp', 'mqtt', 'kafka'],
       config: { authentication: { users: [...AUTHENTICATION.users, ...users] } },
     });
   let running = await start(first);
@@ -38,6 +46,7 @@ async function startTeam(first: readonly DeclaredUser[]) {
       await running.stop();
       running = await start(users);
     },
+    running: () => running,
     /** Connects with the persistent session `device`. */
     device: async ({ name: username, password }: typeof FIRST) => {
       const url = `mqtt://127.0.0.1:${running.address('mqtt').port}`;
@@ -155,4 +164,58 @@ it("gives a namesake's own route the messages of an MQTT filter", { timeout: 120
   await bob.api('POST resources/route', { ...MOVERS.route, from: 'mqtt.meters/#' });
   await (await device(FIRST)).client.publishAsync('meters/1', 'x', { qos: 1 });
   await expect.poll(() => root.api('GET queues/amqp.default.to'), SOON).toMatchObject({ ready: 1 });
+});
+
+it.each(['declared', 'added'])(
+  "keeps a declared user's allowing ACLs for that user, and from a %s namesake",
+  { timeout: 120_000 },
+  async (how) => {
+    const { root, running, restart } = await startTeam([FIRST]);
+    const { name: username, password } = AUTHENTICATION.users[0]!;
+    const asRoot = async <T>(use: (admin: ReturnType<Kafka['admin']>) => Promise<T>): Promise<T> => {
+      const admin = new Kafka({
+        brokers: [`127.0.0.1:${running().address('kafka').port}`],
+        sasl: { mechanism: 'plain', username, password },
+        logLevel: logLevel.NOTHING,
+      }).admin();
+      await admin.connect();
+      return use(admin).finally(() => admin.disconnect());
+    };
+    const onTopic = {
+      resourceType: AclResourceTypes.TOPIC,
+      resourceName: 'orders',
+      resourcePatternType: ResourcePatternTypes.LITERAL,
+    };
+    const { ALLOW, DENY, ANY } = AclPermissionTypes;
+    const acl = [ALLOW, DENY].map((permissionType) => ({
+      ...onTopic,
+      principal: 'User:ann',
+      host: '*',
+      operation: AclOperationTypes.WRITE,
+      permissionType,
+    }));
+    const stored = async () => {
+      const filter = { ...onTopic, operation: AclOperationTypes.ANY, permissionType: ANY };
+      const { resources } = await asRoot((admin) => admin.describeAcls(filter));
+      return new Set(resources.flatMap(({ acls }) => acls.map(({ permissionType }) => permissionType)));
+    };
+    await asRoot((admin) => admin.createAcls({ acl }));
+    await restart([]);
+    await restart([FIRST]);
+    expect(await stored()).toEqual(new Set([ALLOW, DENY]));
+
+    await restart([]);
+    if (how === 'declared') await restart([SECOND]);
+    else await root.add('ann', {});
+    expect(await stored()).toEqual(new Set([DENY]));
+  },
+);
+
+it('does not open a store that was used with users without them, unless that is chosen', async () => {
+  const folder = temporaryFolder();
+  onTestFinished(() => folder.remove());
+  const options = { folder: folder.path, connectors: [], alone: true };
+  await (await startServer({ ...options, config: { authentication: AUTHENTICATION } })).stop();
+  await expect(startServer(options)).rejects.toThrow('The store was used with users');
+  await (await startServer({ ...options, config: { authentication: { enable: false } } })).stop();
 });

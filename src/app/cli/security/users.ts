@@ -124,7 +124,7 @@ function removalText(name: string, deliveries: Deliveries): string {
     { heading: 'ID', value: ({ id }) => id },
     { heading: 'STATE', value: ({ paused }) => (paused ? 'paused' : 'its owner has other rights') },
   ]);
-  return `${name} removed\n\nIt owned these deliveries. Delete them or take them over, or a new user ${name} will resume them.\n${list}`;
+  return `${name} removed\n\nIt owned these deliveries. They stay paused until you delete them or take them over.\n${list}`;
 }
 
 async function printVerifier(name: string, terminal: Terminal): Promise<void> {

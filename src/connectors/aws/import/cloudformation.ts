@@ -172,7 +172,10 @@ class Resources {
   }
 
   #topic(id: string, properties: Table): void {
-    const attributes = this.#read.values(id, properties, 'TopicName', 'FifoTopic', 'Tags', 'Subscription');
+    const apart = ['TopicName', 'FifoTopic', 'Tags', 'Subscription', 'DataProtectionPolicy'];
+    const attributes = this.#read.values(id, properties, ...apart);
+    if (this.#intrinsics.branch(properties['DataProtectionPolicy']) !== undefined)
+      this.#plan.skipDataProtectionPolicy(`${id}.DataProtectionPolicy`);
     this.#plan.topic({
       place: id,
       name: this.#read.name(id),

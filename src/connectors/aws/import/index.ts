@@ -12,6 +12,7 @@ export const importAwsFile: Importer = async (file, options, together) => {
   const { data } = file;
   const plan = new Plan(options.lambdaEndpoint);
   plan.isLenient = options.isOn?.('connectors.aws.lenient') === true;
+  plan.refusesDataProtection = options.isOn?.('connectors.aws.captureDeliveries') === false;
   const stacks = stacksOf(together, options);
   const stack = stacks.rootOf(file);
   if (stack !== undefined && !stacks.all.includes(stack))

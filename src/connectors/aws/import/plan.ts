@@ -1,3 +1,4 @@
+import { ContentError } from '../../../input/files/problem.js';
 import { asNumber, asText } from '../../../input/files/scalars.js';
 import type { ImportedFile } from '../../kit/importer.js';
 import { isTable, readShape, type Table } from '../../../input/schemas/read.js';
@@ -5,6 +6,7 @@ import { httpUrl } from '../../../input/schemas/shapes.js';
 import { awsConfigSchema } from '../config/config.js';
 import { FIFO_SUFFIX } from '../shared/names.js';
 import { readSubscriptionAttributes } from '../sns/subscriptions/subscription-attributes.js';
+import { NOT_ENFORCED } from '../sns/topics/data-protection-policy.js';
 import { readTags } from '../sns/topics/tags.js';
 import { checkTopicName, readTopicAttributes } from '../sns/topics/topic-attributes.js';
 import { readName } from '../sqs/queues/queue-name.js';
@@ -68,6 +70,8 @@ export class Plan {
   });
   /** Whether the broker accepts what AWS refuses and emulators accept. */
   isLenient = false;
+  /** Whether a broker imports the file that refuses a data protection policy. */
+  refusesDataProtection = false;
   missingParameters: readonly string[] = [];
   readonly #notes = new Set<string>();
   readonly #settings = new Map<string, unknown>([['connectors.aws.enable', true]]);
@@ -105,6 +109,13 @@ export class Plan {
 
   skip(place: string, reason: string): void {
     this.note(place, `skipped: ${reason}`);
+  }
+
+  /** Throws ContentError for a broker that would deliver what the policy denies. */
+  skipDataProtectionPolicy(place: string): void {
+    if (this.refusesDataProtection)
+      throw new ContentError(`${this.#scope}${place}: ${NOT_ENFORCED} Remove the policy`);
+    this.skip(place, NOT_ENFORCED);
   }
 
   /** Sets one of the connector's settings, unless `value` is undefined or empty. */

@@ -1,7 +1,8 @@
 /** Tells a user from an earlier one of the same name, whose deliveries and sessions it must not inherit (ADR-0078). */
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { GENERATION_KIND } from '../../../core/access/resource.js';
+import type { StoredRule } from '../../../connectors/kit/access/stored-access.js';
+import { GENERATION_KIND, RULE_KIND } from '../../../core/access/resource.js';
 import { OwnedRegistry } from '../../../core/registry/owned-registry.js';
 import type { Change, RegistryView } from '../../../core/registry/types.js';
 
@@ -44,9 +45,22 @@ export function declarationChanges(registry: RegistryView, declared: Declared): 
     if (value.checksums !== undefined) wanted.set(key, { ...value, isRemoved: true });
   for (const [name, { checksums }] of declared)
     wanted.set(name, { generation: generationOf(registry, declared, name), checksums });
+  const isSuccessor = (name: string, { generation }: GenerationRecord): boolean =>
+    generation > (stored.get(name)?.value.generation ?? 0);
   return [...wanted]
-    .filter(([key, value]) => !isDeepStrictEqual(value, stored.get(key)?.value))
-    .map(([key, value]) => putChange(registry, key, value));
+    .filter(([name, value]) => !isDeepStrictEqual(value, stored.get(name)?.value))
+    .flatMap(([name, value]) => [
+      ...(isSuccessor(name, value) ? allowingRuleRemovals(registry, name) : []),
+      putChange(registry, name, value),
+    ]);
+}
+
+/** A declared user keeps its allowing ACLs when it leaves, because it may return. They go when another user gets its name. */
+export function allowingRuleRemovals(registry: RegistryView, name: string): Change[] {
+  return registry
+    .list<StoredRule>(RULE_KIND)
+    .filter(({ value }) => value.user === name && value.isAllowed)
+    .map(({ kind, key }) => ({ do: 'remove', kind, key }));
 }
 
 /** The changes that make the next user of this name, who is not declared, a new one. */

@@ -9,7 +9,7 @@ import type { RegistryEntry } from '../../../core/registry/types.js';
 import type { Json } from '../../api/responses/json.js';
 import type { Rights } from '../../config/users.js';
 import type { Directory } from './directory.js';
-import { GENERATIONS_MAX, nextGenerationChanges, wasDeclared } from './generations.js';
+import { allowingRuleRemovals, GENERATIONS_MAX, nextGenerationChanges, wasDeclared } from './generations.js';
 import { STORED_USERS_MAX, type UserRecord } from './record.js';
 import { issueSecret, type IssuedSecret } from './verifier.js';
 import { GENERATION_KIND, RULE_KIND, USER_KIND } from '../../../core/access/resource.js';
@@ -103,6 +103,7 @@ export class UserStore {
       // A user without a secret gives rights to the client that has the name already. An earlier release has not recorded its removals.
       const isSuccessor = wasDeclared(registry, name) || (hasSecret && owned.length > 0);
       await this.#broker.change([
+        ...(wasDeclared(registry, name) ? allowingRuleRemovals(registry, name) : []),
         ...(isSuccessor ? nextGenerationChanges(registry, name) : []),
         { do: 'put', kind: USER_KIND, key: name, value, expected: 0 },
       ]);

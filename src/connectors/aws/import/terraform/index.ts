@@ -59,6 +59,7 @@ const ATTACHMENTS = [
   ['aws_sns_topic_policy', 'topic', 'arn', { policy: 'Policy' }],
 ] as const;
 
+const DATA_PROTECTION = 'aws_sns_topic_data_protection_policy';
 const DEFAULT_TIMEOUT_SECONDS = 3;
 
 export const terraform: TerraformMapping = {
@@ -67,6 +68,7 @@ export const terraform: TerraformMapping = {
     'aws_sqs_queue',
     'aws_sns_topic',
     ...ATTACHMENTS.map(([type]) => type),
+    DATA_PROTECTION,
     'aws_sns_topic_subscription',
     'aws_lambda_event_source_mapping',
     ...EVENT_TYPES,
@@ -76,8 +78,10 @@ export const terraform: TerraformMapping = {
   convert(project, options) {
     const plan = new Plan(options.lambdaEndpoint);
     plan.isLenient = options.isOn?.('connectors.aws.lenient') === true;
+    plan.refusesDataProtection = options.isOn?.('connectors.aws.captureDeliveries') === false;
     const common = new Common(plan);
     addQueuesAndTopics(project, plan, common);
+    project.each(DATA_PROTECTION, ({ place }) => plan.skipDataProtectionPolicy(place));
     project.each('aws_lambda_function', (resource) => defineFunction(resource, plan));
     project.each('aws_sns_topic_subscription', (resource) => addSubscription(resource, plan));
     project.each('aws_lambda_event_source_mapping', (resource) => addTrigger(resource, plan));

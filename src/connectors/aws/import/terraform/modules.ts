@@ -96,6 +96,9 @@ resource "aws_sns_topic" "this" {
   ${passed(`archive_policy content_based_deduplication delivery_policy display_name fifo_throughput_scope fifo_topic kms_master_key_id
     region tags tracing_config`)}
 }
+resource "aws_sns_topic_data_protection_policy" "this" {
+  count = local.create && var.data_protection_policy != null ? 1 : 0
+}
 resource "aws_sns_topic_subscription" "this" {
   for_each  = local.create && var.create_subscription ? var.subscriptions : {}
   topic_arn = aws_sns_topic.this[0].arn

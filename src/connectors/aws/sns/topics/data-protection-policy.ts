@@ -5,7 +5,7 @@ import { TOPIC_KIND, type TopicRecord } from './topic-registry.js';
 
 const POLICY_BYTES_MAX = 30_720;
 
-const NOT_ENFORCED =
+export const NOT_ENFORCED =
   'Polymq does not enforce SNS data protection policies, so subscribers would get the messages that the policy denies or masks.';
 
 /** Throws InvalidParameter, unless `CONNECTORS_AWS_CAPTURE_DELIVERIES` accepts a valid policy. That is then stored and returned verbatim. */
