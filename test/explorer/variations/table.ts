@@ -30,6 +30,7 @@ export const VARIATIONS = {
     share: 0.4,
     effect: "of the user's rights were checked",
     environment: {
+      AUTHENTICATION_ENABLE: 'true',
       AUTHENTICATION_USERS: JSON.stringify([
         { ...ADMIN, admin: true },
         { ...USER, read: ['*'], write: ['*'], manage: ['*'] },
