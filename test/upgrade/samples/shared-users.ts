@@ -30,7 +30,9 @@ export class SharedUsersSample implements Carried {
       this.passwords[name] = (added as { secret: { password: string } }).secret.password;
     }
     // An isolated user's new session could not have this client id.
-    await this.#withDevice(portOf, ['north', 'meter~1'], (client) => client.subscribeAsync('meters/+', { qos: 1 }));
+    await this.#withDevice(portOf, ['north', 'meter~1'], (client) =>
+      client.subscribeAsync('meters/+', { qos: 1 }),
+    );
     for (const user of ['north', 'south'] as const)
       await this.#withDevice(portOf, [user, user], (client) => client.subscribeAsync(SHARE, { qos: 1 }));
     await publish(portOf, 'meters/1', ['waiting']);
@@ -48,7 +50,9 @@ export class SharedUsersSample implements Carried {
   }
 
   async takeSome(portOf: PortOf): Promise<void> {
-    await this.#withDevice(portOf, ['north', 'meter~1'], (_, got) => expect.poll(() => got, SOON).toEqual(['waiting']));
+    await this.#withDevice(portOf, ['north', 'meter~1'], (_, got) =>
+      expect.poll(() => got, SOON).toEqual(['waiting']),
+    );
     await this.#expectSharedJobs(portOf);
     await this.#readDurableStomp(portOf, 'waiting');
     await this.#readStored(portOf, [3]);
@@ -97,7 +101,9 @@ export class SharedUsersSample implements Carried {
   /** Reads from north's group, from south's own position, and from north's durable AMQP 1.0 subscription. */
   async #readStored(portOf: PortOf, sequences: readonly number[]): Promise<void> {
     await this.#withNative(portOf, 'north', (north) => expectSequences(north.subscribe(GROUP), sequences));
-    await this.#withNative(portOf, 'south', (south) => expectSequences(south.subscribe({ Channel: 'orders' }), sequences));
+    await this.#withNative(portOf, 'south', (south) =>
+      expectSequences(south.subscribe({ Channel: 'orders' }), sequences),
+    );
     const client = await LinkClient.connect(portOf('amqp'), {
       ...plainLogin('north', this.passwords['north']!),
       containerId: 'reports',
@@ -139,7 +145,9 @@ export class SharedUsersSample implements Carried {
     const headers = ['destination:/topic/prices', 'id:prices', 'durable:true', 'auto-delete:false'];
     const frames = [await stomp.call('SUBSCRIBE', headers)];
     while (frames.length <= bodies.length) frames.push(await stomp.next());
-    expect(frames.filter(({ command }) => command !== 'RECEIPT').map(({ body }) => String(body))).toEqual(bodies);
+    expect(frames.filter(({ command }) => command !== 'RECEIPT').map(({ body }) => String(body))).toEqual(
+      bodies,
+    );
     stomp.socket.destroy();
   }
 }
@@ -148,7 +156,11 @@ const MQTT_5: IClientOptions = { protocolVersion: 5, reconnectPeriod: 0 };
 const mqttUrl = (portOf: PortOf): string => `mqtt://127.0.0.1:${portOf('mqtt')}`;
 
 async function publish(portOf: PortOf, topic: string, bodies: readonly string[]): Promise<void> {
-  const client = await connectAsync(mqttUrl(portOf), { ...MQTT_5, username: ADMIN.name, password: ADMIN.password });
+  const client = await connectAsync(mqttUrl(portOf), {
+    ...MQTT_5,
+    username: ADMIN.name,
+    password: ADMIN.password,
+  });
   for (const body of bodies) await client.publishAsync(topic, body, { qos: 1 });
   await client.endAsync();
 }
@@ -168,7 +180,9 @@ function append(portOf: PortOf, count: number): Promise<unknown> {
 }
 
 async function expectSequences(subscription: Subscription, sequences: readonly number[]): Promise<void> {
-  expect(await Promise.race([subscription.has(sequences.length), subscription.ended])).toMatchObject(sequences.map((one) => ({ Sequence: String(one) })));
+  expect(await Promise.race([subscription.has(sequences.length), subscription.ended])).toMatchObject(
+    sequences.map((one) => ({ Sequence: String(one) })),
+  );
   subscription.cancel();
   await subscription.ended;
 }
