@@ -1,6 +1,7 @@
 // Finds the source modules on an error's stack, also where the build has joined them into chunks.
 import { readFileSync, statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { SystemClock } from './clock.js';
 
 type ModuleStart = readonly [line: number, module: string];
 
@@ -9,7 +10,7 @@ const MODULE_COMMENT = /^\/\/ (\S+)\.[cm]?js$/;
 const chunks = new Map<string, readonly ModuleStart[]>();
 
 /** Not the start of the process, which `npm start` may have followed with a build. */
-const LOADED_AT = Date.now();
+const LOADED_AT = new SystemClock().now();
 /** The folder of Polymq's modules: `src/` or `dist/`. */
 export const ROOT = new URL('..', import.meta.url);
 const FILE_AND_LINE = /^(.+)\.[jt]s:(\d+):\d+\)?$/;

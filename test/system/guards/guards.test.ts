@@ -83,13 +83,15 @@ describe.skipIf(networkMissing !== undefined)('another machine', { timeout: 180_
         ...more,
       },
     });
-    onTestFinished(async () => void (await broker.kill()));
+    onTestFinished(async () => {
+      await broker.kill();
+    });
     return broker;
   }
 
   /** What the kernel reports, so that a listener which the broker does not announce is found too. */
   function listeningSockets(): { address: string; port: number }[] {
-    const [program = '', ...args] = [...network.on(host), 'ss', '--no-header', '--listening', '-tun'];
+    const [program, ...args] = [...network.on(host), 'ss', '--no-header', '--listening', '-tun'];
     const lines = execFileSync(program, args, { encoding: 'utf8' }).trim().split('\n');
     return lines.map((line) => {
       const [, address = '', port] = /^(.*):(\d+)$/.exec(line.split(/\s+/)[4]!)!;
