@@ -334,7 +334,10 @@ describe('a broker with users', { timeout: 120_000 }, () => {
         (await runCli(first, ['store', command, join(base, file), '--store-path', join(base, store)])).error,
       ).toBe('');
     const folder = join(base, 'b');
-    await expect(start({}, { folder })).rejects.toThrow('The store has Kafka ACLs');
+    await expect(start({}, { folder })).rejects.toThrow('The store was used with users');
+    await expect(start({ authentication: { enable: false } }, { folder })).rejects.toThrow(
+      'The store has Kafka ACLs',
+    );
     const second = await start({ authentication, testApi: { enable: true } }, { folder });
     await second.testApi!.reset({});
     expect(featuresInUse(second.broker.registry)).toContain('stored-access');
