@@ -120,14 +120,16 @@ export class Comparison {
   async run(script: Script, { drainMs = DRAIN_MS.long, isSlow = false } = {}): Promise<Result> {
     const [first, ...others] = isSlow ? SLOWER : [FAST, ...SLOWER];
     let result = await this.#play(script, first!, drainMs);
-    this.effects.noteScript(script.variations);
-    countEffects(this.effects, this.#varied(script).slice(0, result.steps));
+    let wasReplayed = false;
     for (const pace of others) {
       if (result.failure === undefined || result.failure.violations.length > 0) break;
       result = await this.#play(script, pace, drainMs);
-      if (result.failure === undefined) return { ...result, wasRace: true };
+      wasReplayed = true;
     }
-    return result;
+    // A race ends a play early, so the effects are those of the last one.
+    this.effects.noteScript(script.variations);
+    countEffects(this.effects, this.#varied(script).slice(0, result.steps));
+    return wasReplayed && result.failure === undefined ? { ...result, wasRace: true } : result;
   }
 
   /** The shortest script that can be found in this time, and still has a violation, or differs after a step of the same kind. */
