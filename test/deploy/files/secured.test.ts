@@ -36,7 +36,7 @@ function commandsOf(page: string, selector: string): string[] {
   return codeOf(page, selector).map((code) =>
     code
       .replaceAll('\\\n', '')
-      .replaceAll(/^sudo /gm, '')
+      .replaceAll(/(?<=^|\| )sudo /gm, '')
       .trim(),
   );
 }
