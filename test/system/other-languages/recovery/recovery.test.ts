@@ -25,6 +25,8 @@ const LISTENERS = [
 const OUTAGE_MS = 9_000;
 /** Longer than the libraries' longest pauses and Kafka's session time-outs, and than compiling the programs. */
 const RESUME_MS_MAX = 180_000;
+/** A provider's token never gets the rights of a user with a secret, such as `app`. */
+const TOKEN_SUBJECT = 'service';
 
 interface Client {
   readonly program: Program;
@@ -81,12 +83,17 @@ class Clients {
   }
 }
 
-async function addUser({ apiUrl }: BrokerNode): Promise<Record<string, string>> {
-  const response = await fetch(`${apiUrl}/api/v1/users`, {
+function addAdmin({ apiUrl }: BrokerNode, name: string, secret: boolean): Promise<Response> {
+  return fetch(`${apiUrl}/api/v1/users`, {
     method: 'POST',
     headers: { authorization: 'Bearer admin~admin-secret', 'content-type': 'application/json' },
-    body: JSON.stringify({ name: 'app', admin: true }),
+    body: JSON.stringify({ name, admin: true, secret }),
   });
+}
+
+async function addUsers(node: BrokerNode): Promise<Record<string, string>> {
+  expect((await addAdmin(node, TOKEN_SUBJECT, false)).ok).toBe(true);
+  const response = await addAdmin(node, 'app', true);
   const { secret } = (await response.json()) as { secret: Record<'password' | 'signingKey', string> };
   return { SECRET_password: secret.password, SECRET_key: secret.signingKey };
 }
@@ -144,8 +151,8 @@ describe.skipIf(clusterMissing !== undefined)('client libraries', () => {
       await clients.start({
         ...BUILD_ENVIRONMENT,
         ...ports,
-        ...(await addUser(first)),
-        SECRET_token: await provider.sign({}),
+        ...(await addUsers(first)),
+        SECRET_token: await provider.sign({ sub: TOKEN_SUBJECT }),
         SCRATCH: cluster.folder.path,
         // In tests, kafkajs has other defaults.
         NODE_ENV: 'production',
