@@ -1,13 +1,16 @@
-import { beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Json } from '../../../src/ops/api/responses/json.js';
 import { urlOf, useServer } from '../../support/broker/server.js';
 import { clusterUrl } from '../../support/cluster/test-cluster.js';
-import { confirm } from '../aws/sns-rig.js';
+import { confirm, Hook } from '../aws/sns-rig.js';
 import { arnOf, AUTHENTICATION, SCHEDULE, scheduleTarget, SOON, startHook, User } from './teams.js';
 
 const FILTER = { AttributeName: 'FilterPolicy', AttributeValue: '{"a":["b"]}' };
 const QUEUE = arnOf('sqs', 'billing');
 const FUNCTION = arnOf('lambda', 'function:f');
+
+const handler = await Hook.start();
+afterAll(() => handler.stop());
 
 function isRefused(call: Promise<unknown>): Promise<boolean> {
   return call.then(
@@ -27,6 +30,7 @@ describe.each([false, true])(
         authentication: AUTHENTICATION,
         authorization: { isolateUsers },
         connectors: { aws: { captureDeliveries: clusterUrl === undefined } },
+        functions: [{ name: 'f', url: handler.url }],
       },
     });
     const root = new User(server);
